@@ -3,9 +3,12 @@
 
 import type { SimMembers } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
-import { DATA_FAULTS, DATA_SEQUENCE_FAULTS, mayLoseData } from './data-faults.ts';
+import { DATA_FAULTS, DATA_SCENARIO_FAULTS, mayLoseData } from './data-faults.ts';
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
+
+/** Long enough, in simulated time, for a change of members and for its leader to step down for lack of a majority. */
+const SUCCESSION_MS = 4_000;
 
 /** The faults that any run can have: crashes, network and disk problems, membership changes and data loss. */
 export const BASIC_FAULTS = {
@@ -245,7 +248,7 @@ export const SCENARIO_FAULTS = {
     isPossible: ({ edgeCaseClient }) => edgeCaseClient.usesKvStore,
     inject: ({ edgeCaseClient }, node) => edgeCaseClient.renewLeaseLate(node),
   },
-  ...DATA_SEQUENCE_FAULTS,
+  ...DATA_SCENARIO_FAULTS,
   firewall: {
     description: 'refuses new connections',
     inject: (injector, node, { durationMs }) => injector.refuseConnectionsFor(durationMs, [node]),
@@ -262,12 +265,38 @@ export const SCENARIO_FAULTS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind = keyof typeof BASIC_FAULTS | keyof typeof UPGRADE_FAULTS | keyof typeof SCENARIO_FAULTS;
+/**
+ * Sequences that are each drawn from a random stream of their own, so adding a kind here changes only the seeds that
+ * include it.
+ */
+export const INDEPENDENT_FAULTS = {
+  // The old voters get the configuration that removes them, but cannot commit it. The node still needs their votes,
+  // and its log is behind theirs, so only a removed node can become leader (dissertation 4.2.2).
+  successor: {
+    description: 'shall be the only member, and is cut off just before the change ends',
+    isPossible: ({ cluster, operator }, node) =>
+      operator.isIdle && cluster.findLeader() !== node && operator.members.voters.some((each) => each !== node),
+    inject: (injector, node) => {
+      const { members, targetMemberships } = injector.operator;
+      const isRemoved = (each: SimNode) =>
+        members.voters.includes(each) && getNodeStatus(each)?.members.every(({ id }) => id !== each.id) === true;
+      targetMemberships.push({ voters: [node], learners: [] }, members);
+      injector.blockLinksFor(SUCCESSION_MS, (from, to) => to === node && isRemoved(from));
+    },
+  },
+} as const satisfies Readonly<Record<string, FaultDefinition>>;
+
+export type FaultKind =
+  | keyof typeof BASIC_FAULTS
+  | keyof typeof UPGRADE_FAULTS
+  | keyof typeof SCENARIO_FAULTS
+  | keyof typeof INDEPENDENT_FAULTS;
 
 export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   ...BASIC_FAULTS,
   ...UPGRADE_FAULTS,
   ...SCENARIO_FAULTS,
+  ...INDEPENDENT_FAULTS,
 };
 
 /** Transfers leadership to `node`, or away from it if it leads. Ignores a rejection: the node may be down. */

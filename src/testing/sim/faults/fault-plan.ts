@@ -1,6 +1,13 @@
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../../lib/prng.ts';
 import { CRITICAL_MOMENTS, type CriticalMoment } from './critical-moments.ts';
-import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SCENARIO_FAULTS, UPGRADE_FAULTS } from './fault-kinds.ts';
+import {
+  ALL_FAULTS,
+  BASIC_FAULTS,
+  type FaultKind,
+  INDEPENDENT_FAULTS,
+  SCENARIO_FAULTS,
+  UPGRADE_FAULTS,
+} from './fault-kinds.ts';
 
 /** One fault in a run's plan. The same plan always has the same effect. */
 export interface PlannedFault {
@@ -46,6 +53,10 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...(hasMembershipChanges ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
     ...(hasUpgrades ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
     ...sample(Object.keys(SCENARIO_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
+    ...(Object.keys(INDEPENDENT_FAULTS) as FaultKind[]).flatMap((kind) => {
+      const ownPrng = createPrng(`${kind} ${seed}`);
+      return nextChance(ownPrng, 0.05) ? drawFaults(ownPrng, [kind], 5_000, durationMs) : [];
+    }),
   ]
     .sort((a, b) => a.atMs - b.atMs)
     .map((fault, i) => ({ ...fault, number: i + 1 }));
