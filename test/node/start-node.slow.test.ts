@@ -20,7 +20,7 @@ import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
 import { eventually } from '../support/eventually.ts';
-import queue, { queueWithClear } from '../support/queue-machine.ts';
+import { queue, queueWithClear } from '../support/queue-machine.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -3,8 +3,8 @@ import { defineMachine } from '../../src/index.ts';
 const createState = () => ({ next: 1, jobs: new Map<number, string>() });
 type QueueState = ReturnType<typeof createState>;
 
-/** A job queue. It is also a valid file for `--machine`, with `NODE_OPTIONS="--import tsx"`. */
-const queue = defineMachine({
+/** A job queue. */
+export const queue = defineMachine({
   name: 'queue',
   state: createState,
   commands: {
@@ -19,9 +19,6 @@ const queue = defineMachine({
   },
   queries: { size: (state) => state.jobs.size, jobs: (state) => state.jobs },
 });
-
-// biome-ignore lint/style/noDefaultExport: `--machine` loads the default export.
-export default queue;
 
 /** The next version, with one more command. */
 export const queueWithClear = defineMachine({

@@ -4,7 +4,7 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
 import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
-import queue, { queueWithClear } from '../../support/queue-machine.ts';
+import { queue, queueWithClear } from '../../support/queue-machine.ts';
 
 function start(definition: unknown) {
   const machine = new SessionMachine(toDefinedType(definition).create());
