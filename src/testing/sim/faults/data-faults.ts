@@ -52,7 +52,7 @@ export const DATA_FAULTS = {
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /** Data losses combined with the circumstances that make them hardest to detect. */
-export const DATA_SEQUENCE_FAULTS = {
+export const DATA_SCENARIO_FAULTS = {
   // Rolls a node back, and for a while keeps it from connecting to the witnesses.
   'hidden-copy': {
     description: 'will come back with the disk that it has now, and those who know will refuse its connections',
