@@ -1,11 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
+import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
+import { parseEnablement } from '../raft/defined/protocol.ts';
+import {
+  describeMachine,
+  isDefinedName,
+  suggestMachine,
+  UNNAMED_MACHINE,
+  WrongMachineError,
+} from '../raft/machine/machine-name.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
+import { decodePayload } from '../raft/model/entry.ts';
 import type { OpenedStore } from '../raft/ports.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { NODE_FILE } from '../raft/storage/layout.ts';
@@ -93,4 +103,24 @@ export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | 
   const bytes = await readFile(join(dataDir, NODE_FILE)).catch(() => undefined);
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes);
   return identity?.type === 'value' ? identity.value : undefined;
+}
+
+/**
+ * Throws `configuration` if the log is of a defined machine and `machine` is another, or the reverse. Call it if no
+ * saved settings name the machine. A snapshot is checked when it is loaded.
+ */
+export async function requireOwnLog({ store, recovered }: OpenedStore, machine: string): Promise<void> {
+  if (recovered.snapshot !== undefined || recovered.lastIndex === 0) return;
+  const entries = await store.read(store.firstIndex(), APPEND_BYTES_MAX, APPEND_ENTRIES_MAX);
+  const firstCommand = entries
+    .map(({ command }) => decodePayload(command))
+    .find((payload) => payload.kind === 'command' || payload.kind === 'session');
+  if (firstCommand === undefined) return;
+  // The first command in the log of a defined machine enables the others.
+  const owner = parseEnablement(decodeUtf8(firstCommand.command))?.machineName;
+  if (owner === undefined ? !isDefinedName(machine) : owner === machine) return;
+  throw new WrongMachineError(
+    `The log of this node was written for ${describeMachine(owner ?? UNNAMED_MACHINE)}, not for ${describeMachine(machine)}.`,
+    suggestMachine(owner ?? UNNAMED_MACHINE),
+  );
 }

@@ -1,4 +1,5 @@
-import { readFileSync, watchFile } from 'node:fs';
+import { existsSync, readFileSync, watchFile } from 'node:fs';
+import { join as joinPath } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
@@ -20,11 +21,11 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
-import { openDataDirectory, openDataDisk, readNodeIdentity } from './data-directory.ts';
+import { openDataDirectory, openDataDisk, readNodeIdentity, requireOwnLog } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
 import { loadNodeTls } from './node-tls.ts';
-import { type StartupSettings, saveStartupSettings } from './startup-settings.ts';
+import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
@@ -223,6 +224,12 @@ function createNodeServer(
     timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
     openStore: async (members) => {
       const store = await openDataDirectory(directoryOptions, members);
+      try {
+        if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireOwnLog(store, options.machine);
+      } catch (error) {
+        await store.store.close();
+        throw error;
+      }
       onStoreOpened(store);
       return store;
     },

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import {
@@ -162,6 +162,15 @@ describe('the wrong machine', () => {
     await expect(client.commands.add('x')).rejects.toEqual(failure('bad-request', '"queue", not the machine "shop"'));
     await first.stop();
     await expect(startNode(getOptions(0))).rejects.toEqual(failure('configuration', '"queue", not for the key-value'));
+  });
+
+  it('cannot open a log whose saved settings are gone, and leaves it to the right one', async () => {
+    const { first, getOptions, start } = await startQueue(1);
+    await first.commands.add('mail', PATIENT);
+    await first.stop();
+    rmSync(join(getOptions(0).dataDir, 'startup.json'));
+    await expect(startNode(getOptions(0))).rejects.toEqual(failure('configuration', '"queue", not for the key-value'));
+    expect(await (await start(0)).queries.size(undefined, PATIENT)).toBe(1);
   });
 
   it('cannot be added by an operator', async () => {

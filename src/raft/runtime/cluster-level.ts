@@ -167,9 +167,9 @@ export class ClusterLevel {
     // Until a new leader has applied the entries of earlier terms, it does not know what is enabled.
     if (core.role !== 'leader' || applier.lastApplied < core.termStartIndex || !isConfigurationCommitted(core)) return;
     const names = commandSet.names.filter((name) => {
+      if (commandSet.enabled.has(name)) return false;
       const { lacking, unresponsive } = this.#findLaggingMembers(({ commands }) => commands?.includes(name));
-      const isHeardEnough = unresponsive.length === 0 || commandSet.enabled.size === 0;
-      return !commandSet.enabled.has(name) && lacking.length === 0 && isHeardEnough;
+      return lacking.length === 0 && (unresponsive.length === 0 || commandSet.enabled.size === 0);
     });
     if (names.length > 0) void this.#proposeEnablement(commandSet.encodeEnablement(names));
   }
