@@ -4,12 +4,13 @@ import { renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { describeMachine } from '../../raft/machine/machine-name.ts';
 
 export class SnapshotInspect extends BaseCommand {
   static override summary = 'Check a snapshot and show its content.';
 
   static override description =
-    'Prints the index, the time, the members and the size of each key prefix. The exit code is 65 if the file is damaged.';
+    'Prints the index, the time, the members, the machine and the size of each key prefix. The exit code is 65 if the file is damaged.';
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
@@ -26,10 +27,11 @@ export class SnapshotInspect extends BaseCommand {
 
 function formatSnapshotStats(
   file: string,
-  { clusterId, index, term, time, members, bytes, keys: keyCount, prefixes }: SnapshotStats,
+  { clusterId, index, term, time, members, bytes, machine, keys: keyCount, prefixes }: SnapshotStats,
 ): string {
+  const owner = machine === null ? 'another machine' : describeMachine(machine);
   // `keyCount` is null if the snapshot is not from the key-value state machine.
-  const stateDescription = keyCount === null ? 'the state of another machine' : pluralize(keyCount, 'key');
+  const stateDescription = keyCount === null ? `the state of ${owner}` : pluralize(keyCount, 'key');
   const prefixRows = prefixes.map(({ name, entries: prefixKeyCount, bytes: prefixBytes }) => [
     name === null ? '(others)' : name || '(none)',
     String(prefixKeyCount),

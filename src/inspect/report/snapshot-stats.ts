@@ -1,6 +1,8 @@
 import { STATS_GROUPS_MAX } from '../../lib/limits.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
+import { findSnapshotMachine } from '../../raft/machine/machine-name.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { GroupStats } from './stats.ts';
@@ -17,6 +19,8 @@ export interface SnapshotStats {
   readonly members: readonly { readonly id: string; readonly url: string | null }[];
   /** The size of the file. */
   readonly bytes: number;
+  /** The name of the state machine; null if the snapshot does not name it. */
+  readonly machine: string | null;
   /** The number of keys; null if the snapshot belongs to a state machine other than the key-value store. */
   readonly keys: number | null;
   /** The bytes of keys and values, grouped by key prefix. The group with a null `name` holds all remaining prefixes. */
@@ -43,9 +47,18 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
     time,
     members,
     bytes,
+    machine: items === undefined ? findMachineName(state) : 'kv',
     keys: items?.size ?? null,
     prefixes: sortTalliesByBytes(talliesByPrefix).map(([name, tally]) => ({ name, ...tally })),
   };
+}
+
+function findMachineName(state: Uint8Array): string | null {
+  try {
+    return findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? null;
+  } catch {
+    return null;
+  }
 }
 
 /** Returns the keys and values in a snapshot; undefined if it is not a snapshot of the key-value store. */
