@@ -42,7 +42,7 @@ export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
   const values = new WhereVariables(frame);
   const { payload } = values;
   const timeMs = getPayloadTimeMs(payload);
-  const isKvCommand = values.op !== '';
+  const hasOperation = values.op !== '';
   const isSessionCommand = payload.kind === 'session';
   return {
     index: frame.index,
@@ -53,8 +53,8 @@ export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
     kind: getPayloadKind(payload),
     session: isSessionCommand ? values.session : null,
     sequence: isSessionCommand ? values.sequence : null,
-    op: isKvCommand ? values.op : null,
-    key: isKvCommand && values.key !== '' ? values.key : null,
+    op: hasOperation ? values.op : null,
+    key: hasOperation && values.key !== '' ? values.key : null,
     value: values.writtenValue,
     text: findPayloadText(payload) ?? null,
     command: frame.command,

@@ -46,7 +46,7 @@ export interface LogStats {
   /** A histogram of command sizes, with power-of-two buckets. */
   readonly sizes: readonly SizeStats[];
   readonly largest: readonly LargeEntry[];
-  /** Key-value commands, grouped by operation. */
+  /** Commands of the key-value store or of a defined machine, grouped by operation. */
   readonly operations: readonly GroupStats[];
   /** Key-value commands, grouped by key prefix. Prefixes beyond `STATS_GROUPS_MAX` form one group with a null name. */
   readonly prefixes: readonly PrefixStats[];
@@ -146,7 +146,7 @@ class StatsCollector {
   readonly #talliesByKind: Tallies<PayloadKind> = new Map();
   /** Keyed by the command size, rounded down to a power of two; 0 for empty commands. */
   readonly #talliesBySize: Tallies<number> = new Map();
-  readonly #talliesByOperation: Tallies<string> = new Map();
+  readonly #talliesByOperation: Tallies<string | null> = new Map();
   readonly #talliesByPrefix: Tallies<string | null> = new Map();
   readonly #talliesByClient: Tallies<string | null> = new Map();
   readonly #heaviestKeys = new HeavyHitters(STATS_NAMES_MAX);
@@ -179,7 +179,7 @@ class StatsCollector {
     if (kind === 'command' || kind === 'session')
       addToBoundedTally(this.#talliesByClient, client, bytesOnDisk, STATS_GROUPS_MAX);
     for (const { op, key, group, valueBytes, isRead } of changes) {
-      if (op !== '') addToTally(this.#talliesByOperation, op, bytesOnDisk);
+      if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk, STATS_GROUPS_MAX);
       if (key === '') continue;
       const prefix = this.#hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
       addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk, STATS_GROUPS_MAX);

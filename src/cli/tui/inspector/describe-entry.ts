@@ -2,7 +2,7 @@
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
 import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
-import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
+import { findDefinedOperation, parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTimeMs } from '../../../inspect/entry/payload.ts';
 import { parseJsonObjectOrArray, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
@@ -99,6 +99,7 @@ function renderCommand(payload: AnyPayload & { readonly command: Uint8Array }): 
   if (command !== null) return [renderField('key-value', formatKvCommand(command))];
   const text = tryDecodeUtf8(payload.command);
   if (text === undefined) return [renderField('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
+  if (findDefinedOperation(payload) !== undefined) return [renderField('command', text)];
   const json = parseJsonObjectOrArray(text);
   return [json === undefined ? renderField('text', text) : renderField('JSON', JSON.stringify(json))];
 }

@@ -1,6 +1,7 @@
 // The variables that a `--where` condition can use, and their values for a log entry. A foreign entry comes from
 // etcd, Consul, Nomad or Vault; a native one from this project.
 
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
@@ -93,7 +94,7 @@ export class WhereVariables {
   }
 
   get op(): string {
-    return this.#change?.op ?? this.#getKvCommand()?.op ?? '';
+    return this.#change?.op ?? this.#getKvCommand()?.op ?? findDefinedOperation(this.payload) ?? '';
   }
 
   /** The key, or the name of a lock. */
@@ -169,4 +170,13 @@ export function parseKvPayload(payload: AnyPayload): KvCommand | null {
   // Parse by the rules of the newest feature level, unless the entry is in data format 1.
   const parsed = parseKvCommandAtLevel(payload.command, getEntryFeatureLevel(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
+}
+
+const DEFINED_OPERATION_PATTERN = /^[A-Za-z][\w-]{0,63}(?:\.[A-Za-z][\w-]{0,63}|:enable)(?= |$)/;
+const DEFINED_OPERATION_BYTES_MAX = 130;
+
+/** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */
+export function findDefinedOperation(payload: AnyPayload): string | undefined {
+  if (!('command' in payload)) return undefined;
+  return DEFINED_OPERATION_PATTERN.exec(decodeUtf8(payload.command.subarray(0, DEFINED_OPERATION_BYTES_MAX)))?.[0];
 }
