@@ -6,11 +6,13 @@ import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import {
   type BisectChange,
   type BisectResult,
   bisectLog,
+  bisectMachineLog,
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
@@ -19,42 +21,44 @@ import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {
-  static override summary = 'Find the entry that first made a condition on the key-value state true.';
+  static override summary = 'Find the entry that first made a condition on the state true.';
 
   static override description =
     prose`Replays the log from its first entry. The condition is in the Common Expression Language (CEL). It can use
 state, a map from keys to values, and index, term, kind, op, key and value of the entry; a missing key makes it false.
-The exit code is 3 if no entry makes it true. The command is read-only and works while a node is writing.`;
+With --machine FILE, state is that of the machine, and text replaces key and value. The exit code is 3 if no entry makes it true. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     `<%= config.bin %> <%= command.id %> node1 --when 'state["greeting"] == "hello"'`,
     `<%= config.bin %> <%= command.id %> node1 --when '!("user/ann" in state)'`,
     `<%= config.bin %> <%= command.id %> node1 --when 'size(state) > 1000' --json`,
+    `<%= config.bin %> <%= command.id %> node1 --machine queue.js --when 'size(state.jobs) > 100'`,
   ];
 
   static override args = logArgument;
 
   static override flags = {
     when: Flags.string({ description: 'The condition.', helpValue: 'CONDITION', required: true }),
+    ...replayMachineFlag,
     ...secretsFlags,
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
-    const condition = await compileBisectCondition(flags.when);
+    const machine = await loadReplayMachine(flags.machine);
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
+    throwIfForeignLog(location, machine);
     // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const result = await withThroughputBar('Replaying', async ({ update }) =>
-      bisectLog(createLogSource(location), condition, {
-        writer,
-        secrets: masker,
-        progress: await createLogProgress(location, update),
-      }),
-    );
+    const result = await withThroughputBar('Replaying', async ({ update }) => {
+      const options = { writer, progress: await createLogProgress(location, update) };
+      if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
+      const condition = await compileBisectCondition(flags.when);
+      return await bisectLog(createLogSource(location), condition, { ...options, secrets: masker });
+    });
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw createNoMatchError(result);
     const { row, changes, keys } = result;

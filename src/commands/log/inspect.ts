@@ -7,6 +7,7 @@ import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
@@ -14,6 +15,7 @@ import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import { type InspectRow, inspectLog, maskItemSecrets, toInspectRow } from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
+import { startReplay } from '../../inspect/replay/replay.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
@@ -23,7 +25,7 @@ export class LogInspect extends BaseCommand {
   static override summary = 'Browse the entries and the damage of a log.';
 
   static override description =
-    prose`On a terminal it takes the full screen: ? shows the keys, q quits. Otherwise it prints a table, or with
+    prose`On a terminal it takes the full screen: ? shows the keys, s the state, q quits. Otherwise it prints a table, or with
 --json one object per line. Damage is always shown, even if only some entries are selected. The command is read-only
 and works while a node is writing: an unfinished write does not count as damage.`;
 
@@ -39,6 +41,7 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   static override flags = {
     follow: Flags.boolean({ char: 'f', description: 'Keep printing new entries until --to or Ctrl-C.' }),
+    ...replayMachineFlag,
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,
@@ -54,12 +57,17 @@ and works while a node is writing: an unfinished write does not count as damage.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    if (canUseFullScreen() && !this.jsonEnabled()) {
+    const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
+    const machine = await loadReplayMachine(flags.machine, isFullScreen);
+    throwIfForeignLog(location, machine);
+    // Refuses a wrong machine now, and not only when the user opens the state.
+    if (machine !== undefined) await startReplay(location, { machine });
+    if (isFullScreen) {
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
-      const request = { location, writer, ...selectionOptions, name: args.log };
+      const request = { location, writer, machine, ...selectionOptions, name: args.log };
       await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, parseTimeInput: parseSearchTimeMs });
       return;
     }

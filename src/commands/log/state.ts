@@ -5,32 +5,45 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import {
+  createForeignDataError,
+  loadReplayMachine,
+  replayMachineFlag,
+  throwIfForeignLog,
+} from '../../cli/log/replay-machine.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
+import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
 import { readKeyState } from '../../inspect/replay/log-replay.ts';
+import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { describeMachine } from '../../raft/machine/machine-name.ts';
 
 export class LogState extends BaseCommand {
-  static override summary = 'Show the key-value state after an entry.';
+  static override summary = 'Show the state after an entry.';
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. --json prints {"type":"state",…} first, then one
-object per key. Entries after "committedThrough" are not known to be committed and could still be replaced. The
+object per key; with --machine FILE, that first object has the whole state.
+Entries after "committedThrough" are not known to be committed and could still be replaced. The
 command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --at 1000',
     '<%= config.bin %> <%= command.id %> node1 --at 15m',
     '<%= config.bin %> <%= command.id %> node1 --prefix user/ --json',
+    '<%= config.bin %> <%= command.id %> node1 --machine queue.js --at 1000',
     '<%= config.bin %> <%= command.id %> backup.db --prefix /registry/configmaps/',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db',
   ];
@@ -45,12 +58,15 @@ command is read-only and works while a node is writing.`;
       helpValue: 'KEY',
       exclusive: ['prefix', 'json'],
     }),
+    ...replayMachineFlag,
     ...secretsFlags,
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
+    const machine = await loadReplayMachine(flags.machine);
+    if (machine !== undefined) return await this.#printMachineState(args.log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
     const isWanted = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
     // A database or backup of another system, such as etcd, can be read without a replay.
@@ -62,7 +78,9 @@ command is read-only and works while a node is writing.`;
       items,
       committed: commitIndex,
     } = stateFileKeys === undefined
-      ? await this.#replay(args.log, flags, isWanted)
+      ? await this.#replay(args.log, flags, (location, options) =>
+          readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue: isWanted }),
+        )
       : { ...stateFileKeys, committed: stateFileKeys.index };
     const allItems = [...items];
     const selectedItems = allItems.filter(({ key }) => isWanted(key));
@@ -81,15 +99,34 @@ command is read-only and works while a node is writing.`;
     this.noteIfDefined(getSecretsWarning(flags, masker));
   }
 
-  async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
+  async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
+    if (flags.prefix !== undefined || flags.value !== undefined)
+      throw createUsageError('--prefix and --value are only for the key-value store.', ['Use --json and jq.']);
+    if (existsSync(log) && (await readStateFileKeys(log, () => false)) !== undefined)
+      throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
+    const { index, term, content, committed } = await this.#replay(log, flags, (location, options) => {
+      throwIfForeignLog(location, machine);
+      return readMachineState(location, { ...options, at: flags.at, machine });
+    });
+    const intro = index === 0n ? 'before the first entry' : `after index ${index} (term ${term})`;
+    this.printResult(
+      { type: 'state', index, term, machine: machine.name, committedThrough: committed, ...content },
+      () => [`The state of ${describeMachine(machine.name)} ${intro}:`, ...renderMachineState(content)].join('\n'),
+    );
+  }
+
+  async #replay<State extends { readonly index: bigint; readonly note?: string | undefined }>(
+    log: string,
+    { at, dir }: StateFlags,
+    readState: (location: LogLocation, options: ReplayReadOptions) => Promise<State>,
+  ) {
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await throwIfNotALog(location);
     this.noteIfDefined(describeTimeFlags({ at }));
-    const source = createLogSource(location);
-    const commitIndex = await source.readCommitIndex();
+    const commitIndex = await createLogSource(location).readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readKeyState(source, { at, writer, needsValue: isWanted, progress: await createLogProgress(location, update) }),
+      readState(location, { writer, progress: await createLogProgress(location, update) }),
     );
     this.noteIfDefined(state.note);
     if (typeof at === 'bigint' && state.index < at)
@@ -108,6 +145,8 @@ command is read-only and works while a node is writing.`;
 interface StateFlags {
   readonly at?: bigint | Date | undefined;
   readonly dir?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly value?: string | undefined;
 }
 
 function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {

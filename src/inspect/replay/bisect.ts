@@ -1,13 +1,17 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import { WhereVariables } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
+import { toStateView } from '../entry/expression/state-view.ts';
 import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
+import type { LogLocation } from '../source/locate.ts';
 import { SECRET_MASK } from '../systems/foreign-entry.ts';
 import { formatAssumption } from '../systems/foreign-replay.ts';
 import { valueToText } from './key-state.ts';
 import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
-import type { ReplayedChange } from './replay.ts';
+import { type ReplayedChange, replayLog, startReplay } from './replay.ts';
 
 const WHEN_CONTEXT: ExpressionContext = {
   flag: '--when',
@@ -21,6 +25,12 @@ const WHEN_CONTEXT: ExpressionContext = {
     value: 'string',
   },
   example: 'state["greeting"] == "hello" && size(state) > 10',
+};
+
+const MACHINE_WHEN_CONTEXT: ExpressionContext = {
+  flag: '--when',
+  variables: { state: 'dyn', index: 'int', term: 'int', kind: 'string', op: 'string', text: 'string' },
+  example: 'size(state.jobs) > 10 && state.jobs[7] == "mail"',
 };
 
 /** The variables that a `--when` condition can use: an entry, and the key-value state after it. */
@@ -39,13 +49,13 @@ export interface BisectChange extends ReplayedChange {
 }
 
 export type BisectResult =
-  /** The condition is true after this entry and false before it. `keys` is the number of keys after it. */
+  /** The condition is true after this entry and false before it. `keys` is the number of keys after it, if any. */
   (
     | {
         readonly type: 'found';
         readonly row: InspectRow;
         readonly changes: readonly BisectChange[];
-        readonly keys: number;
+        readonly keys: number | null;
       }
     /** No entry turns the condition from false to true. */
     | {
@@ -109,6 +119,32 @@ export async function bisectLog(
     }
   }
   return { type: 'none', lastIndex, wasAlwaysTrue, heldBefore, gaps: describeGaps(replay.gaps) };
+}
+
+/** Like `bisectLog`, for the state of a defined machine. Errors: `usage`, and those of `startReplay` and `replayLog`. */
+export async function bisectMachineLog(
+  location: LogLocation,
+  conditionText: string,
+  { machine, ...options }: ReplayReadOptions & { readonly machine: MachineType },
+): Promise<BisectResult> {
+  const replay = await startReplay(location, { machine });
+  if (replay.definedState === undefined)
+    throw new RaftError('usage', 'Only a machine from defineMachine has a state that a condition can read.');
+  const condition = await Expression.compile(conditionText, MACHINE_WHEN_CONTEXT);
+  const evaluate = ({ index, term, kind, op, text }: Pick<WhereVariables, 'index' | 'term' | 'kind' | 'op' | 'text'>) =>
+    condition.evaluate({ state: toStateView(replay.definedState), index, term, kind, op, text });
+  let lastIndex = replay.startIndex;
+  const gaps = lastIndex === 0n ? [] : [`A snapshot has replaced the log up to index ${lastIndex}.`];
+  const heldBefore = evaluate({ index: lastIndex, term: 0n, kind: '', op: '', text: '' });
+  let wasAlwaysTrue = heldBefore;
+  for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
+    const isTrue = evaluate(new WhereVariables(frame));
+    if (isTrue && !wasAlwaysTrue)
+      return { type: 'found', row: toInspectRow(segmentItem), changes: [], keys: null, gaps };
+    wasAlwaysTrue = isTrue;
+    lastIndex = frame.index;
+  }
+  return { type: 'none', lastIndex, wasAlwaysTrue, heldBefore, gaps };
 }
 
 function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {

@@ -8,8 +8,8 @@ import type { LogLocation } from '../source/locate.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LockChange } from './lock-changes.ts';
 import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
-import { type ReplayedChange, type ReplayedEffect, type ReplayStep, replayLog, startReplay } from './replay.ts';
-import { startReplayToTime } from './replay-to-time.ts';
+import { type ReplayedChange, type ReplayedEffect, type ReplayStep, replayLog } from './replay.ts';
+import { startBoundedReplay } from './replay-to-time.ts';
 
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
 const BATCH_ENTRIES_MAX = 256;
@@ -19,14 +19,7 @@ export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
-  const [stopIndexOrTime, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
-  const {
-    replay,
-    at: stopIndex,
-    note,
-  } = stopIndexOrTime instanceof Date
-    ? await startReplayToTime(location, stopIndexOrTime, request)
-    : { replay: await startReplay(location, { at: stopIndexOrTime, key }), at: stopIndexOrTime, note: undefined };
+  const { replay, at: stopIndex, note } = await startBoundedReplay(location, request);
   return {
     startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,

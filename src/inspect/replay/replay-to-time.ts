@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { decodeEntryPayload, getPayloadTimeMs } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
-import { type Replay, type ReplayOptions, startReplay } from './replay.ts';
+import { type Replay, type ReplayOptions, type ReplayStartOptions, startReplay } from './replay.ts';
 import { TimeSearch } from './time-search.ts';
 
 export interface BoundedReplay {
@@ -13,6 +13,15 @@ export interface BoundedReplay {
   readonly note: string | undefined;
 }
 
+/** Starts a replay that stops at an index, at a time, or without `at` at the end of the log. */
+export async function startBoundedReplay(
+  location: LogLocation,
+  { at, ...options }: Omit<ReplayOptions & ReplayStartOptions, 'at'> & { readonly at?: bigint | Date | undefined },
+): Promise<Omit<BoundedReplay, 'at'> & { readonly at: bigint | undefined }> {
+  if (at instanceof Date) return await startReplayToTime(location, at, options);
+  return { replay: await startReplay(location, { ...options, at }), at, note: undefined };
+}
+
 /**
  * Starts a replay that stops just before the first entry that is later than `time`. Errors: `usage` if no entry has a
  * timestamp, or if the clock went backwards so that several entries qualify; `unsupported` if a snapshot has replaced
@@ -21,12 +30,12 @@ export interface BoundedReplay {
 export async function startReplayToTime(
   location: LogLocation,
   time: Date,
-  options: Omit<ReplayOptions, 'at'> = {},
+  { machine, ...options }: Omit<ReplayOptions & ReplayStartOptions, 'at'> = {},
 ): Promise<BoundedReplay> {
   const search = await searchLogByTime(location, time, options);
   const stopIndex = search.findIndex('--at') ?? 0n;
   const { lastTimestampedIndex } = search;
-  const replay = await startReplay(location, { at: stopIndex });
+  const replay = await startReplay(location, { at: stopIndex, machine });
   const timeCaveat =
     stopIndex > lastTimestampedIndex
       ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no time of their own, and may be later.`

@@ -7,6 +7,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
@@ -17,6 +19,7 @@ import type { Change } from '../../raft/state-machine.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { getDataDirectory, type LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
+import { requireLogMachine } from '../source/log-machine.ts';
 import type { LogProgress } from '../source/progress.ts';
 import { type ReadOptions, readLog } from '../source/read-log.ts';
 import { listSnapshotFiles, loadSnapshot } from '../source/snapshot-file.ts';
@@ -56,6 +59,7 @@ class ChangeCollector extends KvHistory {
 export class Replay {
   readonly #changeCollector = new ChangeCollector();
   readonly #kv = new KvMachine(this.#changeCollector);
+  readonly #machine: BuiltInMachine;
   readonly #sessionMachine: SessionMachine;
   readonly #reportedValues = new Map<string, string>();
   readonly #lockTracker: LockChangeTracker;
@@ -72,7 +76,8 @@ export class Replay {
    * With `machine`, that one is replayed instead of the key-value store, and there are no keys.
    */
   constructor(snapshot?: Snapshot, key?: string, machine?: BuiltInMachine) {
-    this.#sessionMachine = new SessionMachine(machine ?? this.#kv);
+    this.#machine = machine ?? this.#kv;
+    this.#sessionMachine = new SessionMachine(this.#machine);
     this.#shouldReportKey = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
     this.startTerm = BigInt(snapshot?.info.term ?? 0);
@@ -92,6 +97,11 @@ export class Replay {
   /** The state hash, as a node would compute it. */
   get hash(): number | undefined {
     return this.#sessionMachine.hash();
+  }
+
+  /** The live state of a defined machine; undefined for any other. */
+  get definedState(): unknown {
+    return this.#machine instanceof DefinedMachine ? this.#machine.state : undefined;
   }
 
   serializeState(): Uint8Array {
@@ -174,6 +184,12 @@ export interface ReplayOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
 }
 
+export interface ReplayStartOptions extends Pick<ReplayOptions, 'at'> {
+  readonly key?: string | undefined;
+  /** Default: the key-value store. */
+  readonly machine?: MachineType | undefined;
+}
+
 export interface ReplayStep {
   readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
@@ -182,19 +198,25 @@ export interface ReplayStep {
 
 /**
  * Starts empty if the log begins at index 1, or else from the oldest snapshot that the log continues and that is not
- * past index `at`. Throws `unsupported` if there is no such snapshot.
+ * past index `at`. Throws `unsupported` if there is no such snapshot, or `configuration` for another machine's log.
  */
 export async function startReplay(
   location: LogLocation,
-  { at, key }: Pick<ReplayOptions, 'at'> & { readonly key?: string | undefined } = {},
+  { at, key, machine }: ReplayStartOptions = {},
 ): Promise<Replay> {
+  const snapshot = await loadStartSnapshot(location, at);
+  await requireLogMachine(location, machine?.name, snapshot);
+  return new Replay(snapshot, key, machine?.create());
+}
+
+async function loadStartSnapshot(location: LogLocation, at: bigint | undefined): Promise<Snapshot | undefined> {
   const [{ firstIndex = 1n }] = location.segments;
-  if (firstIndex === 1n) return new Replay(undefined, key);
+  if (firstIndex === 1n) return undefined;
   const directory = getDataDirectory(location);
   for (const file of directory === undefined ? [] : await listSnapshotFiles(directory)) {
     if (file.index + 1n < firstIndex || (at !== undefined && file.index > at)) continue;
     const snapshot = await loadSnapshot(file.path);
-    if (snapshot !== undefined) return new Replay(snapshot, key);
+    if (snapshot !== undefined) return snapshot;
   }
   throw createMissingStartError(location, firstIndex);
 }

@@ -1,5 +1,6 @@
-import { RaftError } from '../../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { INSPECTOR_STATE_BYTES_MAX } from '../../lib/limits.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import { RunLengthColumn } from '../browse/columns.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
@@ -9,11 +10,14 @@ import { tailLog } from '../source/tail-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import { formatLockChange } from './lock-changes.ts';
-import { type ReplayStep, replayItems, startReplay } from './replay.ts';
+import { captureMachineState, renderMachineState } from './machine-state.ts';
+import { type Replay, type ReplayStep, replayItems, startReplay } from './replay.ts';
 import { type StateExcerpt, UndoableState } from './undoable-state.ts';
 
 export type StateLookupResult =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)
+  /** The state of a machine other than the key-value store. */
+  | { readonly type: 'machine'; readonly index: bigint; readonly lines: readonly string[] }
   /** The replay has not reached `index` yet. */
   | { readonly type: 'replaying'; readonly index: bigint; readonly appliedIndex: bigint }
   | { readonly type: 'refused'; readonly reason: string };
@@ -21,6 +25,8 @@ export type StateLookupResult =
 export interface TimelineOptions {
   /** The name by which messages refer to the log. */
   readonly logName: string;
+  /** Default: the key-value store. */
+  readonly machine?: MachineType | undefined;
   /** Called when the result for the most recently requested entry has changed. */
   readonly onUpdate: () => void;
 }
@@ -40,7 +46,10 @@ interface ReplayRun {
   readonly lockState: UndoableState;
   /** The terms of the applied entries, by index. */
   readonly terms: RunLengthColumn;
-  readonly backgroundRun: BackgroundRun<ReplayStep>;
+  readonly backgroundRun: BackgroundRun<ReplayStep | undefined>;
+  replay?: Replay;
+  /** The state of `TimelineOptions.machine` at `appliedIndex`, cached because every redraw requests it. */
+  machineState?: StateLookupResult | undefined;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
   appliedIndex: bigint;
@@ -53,7 +62,7 @@ interface ReplayRun {
 /**
  * Provides the key-value state after any entry of a log, by replaying the log in the background. A request for a
  * later entry continues the replay; one for an earlier entry undoes recent changes. The replay restarts if too few
- * changes are retained, or if the node has truncated its log.
+ * changes are retained, or if the node has truncated its log. The commands of other machines cannot be undone.
  */
 export class StateTimeline {
   readonly #location: LogLocation;
@@ -86,12 +95,18 @@ export class StateTimeline {
     const isTooOldToUndo = [this.#run.keyState, this.#run.lockState].some(
       ({ oldestRestorableIndex }) => index < oldestRestorableIndex,
     );
-    if (isTooOldToUndo || shouldRetry(this.#run, index)) this.#restart();
-    const { keyState, lockState, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
+    const isOtherMachine = this.#options.machine !== undefined;
+    if (isTooOldToUndo || shouldRetry(this.#run, index) || (isOtherMachine && hasPassed(this.#run, index)))
+      this.#restart();
+    const { keyState, lockState, replay, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
     if (index > appliedIndex) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
       this.#resumeReplay(this.#run);
       return { type: 'replaying', index, appliedIndex };
+    }
+    if (isOtherMachine && replay !== undefined) {
+      this.#run.machineState ??= lookUpMachineState(replay, index);
+      return this.#run.machineState;
     }
     if (hasCommands && !hasKvCommands) {
       const reason = `No command up to index ${appliedIndex} is a key-value command. The log belongs to another state machine.`;
@@ -121,10 +136,11 @@ export class StateTimeline {
     return run;
   }
 
-  async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<ReplayStep, void> {
+  async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<ReplayStep | undefined, void> {
     const run = getRun();
     const location = { ...this.#location, path: this.#options.logName };
-    const replay = await startReplay(this.#location);
+    const replay = await startReplay(this.#location, { machine: this.#options.machine });
+    run.replay = replay;
     run.startIndex = replay.startIndex;
     run.appliedIndex = replay.startIndex;
     run.keyState.initialize(replay.startIndex, replay.values);
@@ -132,6 +148,8 @@ export class StateTimeline {
       replay.startIndex,
       new Map(replay.heldLocks.map(formatLockChange).map(({ key, after }) => [key, after ?? ''])),
     );
+    // The requested entry may be the last one in the snapshot.
+    yield undefined;
     yield* replayItems(tailUntilTruncated(this.#location, signal), { location, replay });
   }
 
@@ -145,7 +163,7 @@ export class StateTimeline {
     void run.backgroundRun.resume({
       needsMoreSteps: () => run.appliedIndex < this.#targetIndex,
       onStep: (step) => {
-        if (step.done !== true) return applyStep(run, step.value);
+        if (step.done !== true) return step.value && applyStep(run, step.value);
         this.#restart();
         this.#options.onUpdate();
       },
@@ -176,8 +194,22 @@ function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boole
   return !isPermanentLogError(failure.error);
 }
 
+/** Whether the live state is later than `index`. A failed command may have changed a part of it. */
+function hasPassed({ appliedIndex, failure }: ReplayRun, index: bigint): boolean {
+  return index < appliedIndex || (index === appliedIndex && failure !== undefined);
+}
+
+function lookUpMachineState(replay: Replay, index: bigint): StateLookupResult {
+  try {
+    return { type: 'machine', index, lines: renderMachineState(captureMachineState(replay, index)) };
+  } catch (error) {
+    return { type: 'refused', reason: getErrorMessage(error) };
+  }
+}
+
 function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.appliedIndex = frame.index;
+  run.machineState = undefined;
   const { runCount: termRunCount } = run.terms;
   if (termRunCount === 0 || run.terms.getRunValue(termRunCount - 1) !== frame.term) {
     run.terms.startRun(Number(frame.index), frame.term);

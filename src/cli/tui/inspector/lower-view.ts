@@ -66,6 +66,11 @@ function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSi
   switch (kvState.type) {
     case 'state':
       return renderKvContents(kvState, { rows, columns, top });
+    case 'machine': {
+      const firstLine = Math.min(top, Math.max(0, kvState.lines.length - rows));
+      const lines = kvState.lines.slice(firstLine, firstLine + rows).map((text) => line(text, 'plain'));
+      return { title: `after index ${kvState.index}`, lines, lineCount: kvState.lines.length };
+    }
     case 'replaying': {
       const text = `Replaying the log: ${kvState.appliedIndex} of ${kvState.index} entries.`;
       return renderMessagePane('state', text, columns);

@@ -11,6 +11,7 @@ import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
+import type { MachineType } from '../../../raft/create-machine.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { describeCopyResult, readClipboardText } from './clipboard-text.ts';
@@ -32,6 +33,8 @@ import { KvStateLoader } from './state-loader.ts';
 export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
   readonly name: string;
+  /** The machine whose state is shown. Default: the key-value store. */
+  readonly machine?: MachineType | undefined;
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
@@ -74,6 +77,7 @@ class Inspector {
     this.#indexer = createLogSource(request.location).createIndexer(request);
     this.#kvStateLoader = new KvStateLoader(request.location, this.#indexer.rows, {
       logName: request.name,
+      machine: request.machine,
       onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;

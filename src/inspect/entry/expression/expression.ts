@@ -4,7 +4,7 @@ import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
 import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.ts';
 
 /** The types of variables, as CEL names them. */
-export type VariableType = 'int' | 'string' | 'map<string, string>';
+export type VariableType = 'int' | 'string' | 'map<string, string>' | 'dyn';
 
 export interface ExpressionContext {
   /** The command-line flag, for error messages. */
@@ -69,7 +69,10 @@ export class Expression<Values extends object> {
     try {
       return this.#evaluateParsed(values) === true;
     } catch (error) {
-      if (getSystemErrorCode(error) === 'no_such_key') return false;
+      const code = getSystemErrorCode(error);
+      // A list in the state of a defined machine usually starts empty.
+      if (code === 'no_such_key' || (code === 'index_out_of_bounds' && this.#context.variables.state === 'dyn'))
+        return false;
       throw toUsageError(this.#text, this.#context, error);
     }
   }

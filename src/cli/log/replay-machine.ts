@@ -1,0 +1,35 @@
+// `--machine` of the commands that replay a log.
+
+import { Console } from 'node:console';
+import { Writable } from 'node:stream';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { createMachineFlag, loadMachine } from '../flags/machine-flag.ts';
+
+export const replayMachineFlag = {
+  machine: createMachineFlag('The state machine that wrote the log. Default: kv.'),
+};
+
+/**
+ * Returns undefined for the key-value store. What the machine prints with `console` goes to standard error, or nowhere
+ * if `isFullScreen`, so that it cannot corrupt the output. Errors: `usage`.
+ */
+export async function loadReplayMachine(flag = 'kv', isFullScreen = false): Promise<MachineType | undefined> {
+  if (flag === 'kv') return undefined;
+  const stream = isFullScreen ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr;
+  Object.assign(console, new Console(stream));
+  return await loadMachine(flag);
+}
+
+/** Throws `configuration` if a machine is given for a log of etcd, Consul, Nomad or Vault. */
+export function throwIfForeignLog(location: LogLocation, machine: MachineType | undefined): void {
+  const { system } = createLogSource(location);
+  if (machine !== undefined && system !== 'raft')
+    throw createForeignDataError(`${location.path} is a log of ${system}`, machine);
+}
+
+export function createForeignDataError(problem: string, { name }: MachineType): WrongMachineError {
+  return new WrongMachineError(`${problem}, not of ${describeMachine(name)}.`, ['Leave out --machine.']);
+}

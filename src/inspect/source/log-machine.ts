@@ -1,0 +1,66 @@
+// Finds out which state machine wrote a log, without any code of that machine.
+
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { decodeUtf8 } from '../../lib/bytes.ts';
+import { tryParseJson } from '../../lib/json.ts';
+import { computeJsonChecksum } from '../../logfmt/json-file.ts';
+import { parseEnablement } from '../../raft/defined/protocol.ts';
+import {
+  CUSTOM_MACHINE,
+  canMachinesMix,
+  describeMachine,
+  findSnapshotMachine,
+  isBuiltInName,
+  isDefinedName,
+  UNNAMED_MACHINE,
+  WrongMachineError,
+} from '../../raft/machine/machine-name.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { decodePayload } from '../../raft/model/entry.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { parseKvPayload } from '../entry/expression/entry-values.ts';
+import { getDataDirectory, type LogLocation } from './locate.ts';
+import { readLog } from './read-log.ts';
+
+/** Throws `configuration` unless the machine `name` can replay the log, which continues `snapshot` if there is one. */
+export async function requireLogMachine(location: LogLocation, name = 'kv', snapshot?: Snapshot): Promise<void> {
+  const owner = (await readSavedMachine(location)) ?? (await findMachineInData(location, snapshot));
+  if (owner === undefined || canMachinesMix(owner, name)) return;
+  const needsFile = owner === CUSTOM_MACHINE || isDefinedName(owner);
+  // Replayed as the key-value store, the log of `echo` has the keys that its commands would write.
+  if (name === 'kv' && !needsFile) return;
+  const problem = `${location.path} is a log of ${describeMachine(owner)}`;
+  if (name === 'kv')
+    throw new WrongMachineError(`${problem}, not of the key-value store, so its state needs --machine FILE.`, [
+      'raft log state, bisect and inspect take this flag. raft log blame is only for the key-value store.',
+    ]);
+  throw new WrongMachineError(`${problem}, not of ${describeMachine(name)}.`, [
+    isBuiltInName(owner) ? `Use --machine ${owner}.` : 'Give --machine the file of the machine that wrote the log.',
+  ]);
+}
+
+/** Reads the name in the settings of the node's last start; undefined if they are missing or damaged. */
+async function readSavedMachine(location: LogLocation): Promise<string | undefined> {
+  const directory = getDataDirectory(location);
+  if (directory === undefined) return undefined;
+  const text = await readFile(join(directory, 'startup.json'), 'utf8').catch(() => '');
+  const { checksum, ...settings } = Object(tryParseJson(text));
+  return checksum === computeJsonChecksum(settings) ? settings.machine : undefined;
+}
+
+/** Returns undefined if there is no command yet. The first command of a defined machine is always an enablement. */
+async function findMachineInData(location: LogLocation, snapshot: Snapshot | undefined): Promise<string | undefined> {
+  if (snapshot !== undefined)
+    return findSnapshotMachine(decodeSessionSnapshot(snapshot.state).machineSnapshot) ?? UNNAMED_MACHINE;
+  let nextIndex = 1n;
+  for await (const { item } of readLog(location)) {
+    // The replay reports damage, and a log that lacks its first entries.
+    if (item.type === 'problem' || item.frame.index !== nextIndex++) return undefined;
+    const payload = decodePayload(item.frame.command);
+    if (!('command' in payload)) continue;
+    if (parseKvPayload(payload) !== null) return 'kv';
+    return parseEnablement(decodeUtf8(payload.command))?.machineName ?? UNNAMED_MACHINE;
+  }
+  return undefined;
+}
