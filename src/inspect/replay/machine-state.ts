@@ -11,8 +11,8 @@ import { startBoundedReplay } from './replay-to-time.ts';
 /** The state of a defined machine as tagged JSON. Other machines have at most a hash. */
 export type MachineState = { readonly state: unknown } | { readonly hash: number | null };
 
-/** A part of a state that is longer than this is spread over several lines. */
-const INLINE_CHARACTERS_MAX = 60;
+/** A longer array or object is spread over several lines, so that it fits the inspector's pane. */
+const LINE_CHARACTERS_MAX = 48;
 
 /** Replays a log up to an index or a time. Errors: `usage`, `configuration`, `unsupported`, `damaged`. */
 export async function readMachineState(
@@ -37,17 +37,17 @@ export function captureMachineState(replay: Replay, index: bigint): MachineState
 }
 
 export function renderMachineState(content: MachineState): readonly string[] {
-  if ('state' in content) return formatJson(content.state, '').split('\n').map(escapeControlCharacters);
+  if ('state' in content) return formatJson(content.state).split('\n').map(escapeControlCharacters);
   const hashText = content.hash === null ? 'This one has no hash either.' : `The hash of this one is ${content.hash}.`;
   return ['Only a machine from defineMachine has a readable state.', hashText];
 }
 
-function formatJson(json: unknown, indent: string): string {
-  const text = JSON.stringify(json);
-  if (!isObjectOrArray(json) || text.length <= INLINE_CHARACTERS_MAX) return text;
-  const isArray = Array.isArray(json);
-  const lines = Object.entries(json).map(
-    ([key, item]) => `${indent}  ${isArray ? '' : `${JSON.stringify(key)}: `}${formatJson(item, `${indent}  `)}`,
+function formatJson(json: unknown, indent = '', label = ''): string {
+  const line = `${indent}${label}${JSON.stringify(json)}`;
+  if (!isObjectOrArray(json) || line.length <= LINE_CHARACTERS_MAX || Object.keys(json).length === 0) return line;
+  const [open, close] = Array.isArray(json) ? '[]' : '{}';
+  const lines = Object.entries(json).map(([key, item]) =>
+    formatJson(item, `${indent}  `, Array.isArray(json) ? '' : `${JSON.stringify(key)}: `),
   );
-  return `${text[0]}\n${lines.join(',\n')}\n${indent}${text.at(-1)}`;
+  return `${indent}${label}${open}\n${lines.join(',\n')}\n${indent}${close}`;
 }
