@@ -3,6 +3,7 @@ import { formatSnapshotPosition, loadSnapshotArgument, pointInTimeFlags } from '
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
@@ -27,7 +28,7 @@ import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
+import { isBuiltInName } from '../../raft/machine/machine-name.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -69,10 +70,9 @@ nodes keep running.`;
       description: 'Encrypt all connections of a new cluster, and accept only requests with a certificate.',
     }),
     detach: Flags.boolean({ char: 'd', description: 'Run the nodes in the background.' }),
-    machine: Flags.option({
-      options: MACHINE_NAMES,
-      description: `State machine of a new cluster. Default: ${CLUSTER_DEFAULTS.machine}.`,
-    })(),
+    machine: createMachineFlag(
+      `State machine: a built-in one, or the file of your own, which the cluster remembers. Default: ${CLUSTER_DEFAULTS.machine}.`,
+    ),
   };
 
   readonly #stopController = new AbortController();
@@ -93,7 +93,8 @@ nodes keep running.`;
     const preparedCluster = await prepareCluster({
       ...layoutFlags,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
-      machine: flags.machine,
+      machine: flags.machine === undefined ? undefined : (await loadMachine(flags.machine)).name,
+      machineFile: flags.machine === undefined || isBuiltInName(flags.machine) ? undefined : flags.machine,
       tls: flags.tls,
       mustBeNew: snapshot !== undefined,
     });

@@ -30,9 +30,7 @@ const EDIT_POLL_MS = 20;
 const TEMPORARY_FILE_PATTERN = /^cluster\.json\..+\.new$/;
 
 /** Settings for a new cluster: one node for each port, on the loopback address. */
-export interface ClusterPlan {
-  /** The state machine that the nodes run, as given to `--machine`. */
-  readonly machine: string;
+export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
   readonly ports: readonly number[];
   readonly tls?: boolean;
 }
@@ -141,14 +139,14 @@ async function lockForEdit(dir: string): Promise<HeldLock> {
   }
 }
 
-function buildCluster(dir: string, { machine, ports, tls = false }: ClusterPlan): Cluster {
+function buildCluster(dir: string, { machine, machineFile, ports, tls = false }: ClusterPlan): Cluster {
   const nodes = ports.map((port, position): ClusterNode => {
     const name = `node${position + 1}`;
     const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`;
     return { id: generateNodeId(), name, url, ...getNodePaths(dir, name), established: false, joins: null };
   });
   const initialPeers = nodes.map(({ id, url }) => ({ id, url }));
-  return { dir, clusterId: randomUUID(), machine, initialPeers, nodes, removed: [] };
+  return { dir, clusterId: randomUUID(), machine, machineFile, initialPeers, nodes, removed: [] };
 }
 
 function throwUnlessMissing(error: unknown): undefined {

@@ -15,8 +15,10 @@ const FORMAT_VERSION = 1;
 export interface Cluster {
   readonly dir: string;
   readonly clusterId: string;
-  /** The state machine that the nodes run, as given to `--machine`. */
+  /** The name of the state machine that the nodes run. */
   readonly machine: string;
+  /** The absolute path of the file that the nodes load it from. Undefined for a built-in one. */
+  readonly machineFile?: string | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as
    * `--peers`, because a node refuses to start with a different list than its data directory was created with.
@@ -72,6 +74,7 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   const {
     clusterId,
     machine,
+    machineFile,
     initialPeers,
     nodes,
     removed = [],
@@ -80,6 +83,7 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
     dir,
     clusterId,
     machine,
+    machineFile,
     initialPeers,
     nodes: nodes.map(({ joins = null, ...node }) => ({
       ...node,
@@ -119,11 +123,12 @@ function parseStoredCluster(text: string, dir: string): StoredCluster {
 
 function isStoredCluster(value: unknown): value is StoredCluster {
   if (!isObjectOrArray(value)) return false;
-  const { formatVersion, clusterId, machine, initialPeers, nodes, removed = [] } = value;
+  const { formatVersion, clusterId, machine, machineFile = '', initialPeers, nodes, removed = [] } = value;
   return (
     formatVersion === FORMAT_VERSION &&
     typeof clusterId === 'string' &&
     typeof machine === 'string' &&
+    typeof machineFile === 'string' &&
     Array.isArray(initialPeers) &&
     initialPeers.every(isClusterPeer) &&
     Array.isArray(nodes) &&

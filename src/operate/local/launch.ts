@@ -162,7 +162,7 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     `--name=${node.name}`,
     `--data-dir=${node.dataDir}`,
     `--cluster-id=${cluster.clusterId}`,
-    `--machine=${cluster.machine}`,
+    `--machine=${cluster.machineFile ?? cluster.machine}`,
     `--output-file=${node.outputPath}`,
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
     ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),

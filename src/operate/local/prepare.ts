@@ -12,8 +12,9 @@ export interface ClusterUpOptions {
   readonly count: number | undefined;
   /** The first node's port; the other nodes get the next ones. 0 chooses random free ports. */
   readonly basePort: number | undefined;
-  /** The state machine that the nodes run. */
+  /** The name of the state machine that the nodes run. */
   readonly machine: string | undefined;
+  readonly machineFile?: string | undefined;
   readonly tls?: boolean;
   readonly mustBeNew?: boolean;
 }
@@ -45,9 +46,10 @@ async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {
     count = CLUSTER_DEFAULTS.count,
     basePort = CLUSTER_DEFAULTS.basePort,
     machine = CLUSTER_DEFAULTS.machine,
+    machineFile,
     tls = false,
   } = options;
-  return createCluster(dir, { machine, tls, ports: await choosePorts(count, basePort) });
+  return createCluster(dir, { machine, machineFile, tls, ports: await choosePorts(count, basePort) });
 }
 
 async function choosePorts(count: number, basePort: number): Promise<readonly number[]> {
