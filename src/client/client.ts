@@ -108,6 +108,11 @@ export function createClient(options: ClientOptions): RaftClient {
   return new HttpClient(parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials)), options);
 }
 
+/** Returns the name of the cluster's state machine. Undefined until the client has sent a command or query. */
+export function getSurveyedMachine(client: RaftClient): string | undefined {
+  return client instanceof HttpClient ? client.machineName : undefined;
+}
+
 class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
   /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
@@ -148,6 +153,10 @@ class HttpClient extends Coordinator implements RaftClient {
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
     this.#commandAttemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
+  }
+
+  get machineName(): string | undefined {
+    return this.#machineName;
   }
 
   async command(bytesOrText: Uint8Array | string, options: KvCallOptions = {}): Promise<CommandResult> {
@@ -449,7 +458,8 @@ function findMachineName(reports: readonly ServerReport[]): string | undefined {
   return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
 }
 
-function requireMachine(expected: string | undefined, actual: string | undefined): void {
+/** Throws `bad-request` if a request for the machine `expected` must not be sent to `actual`. */
+export function requireMachine(expected: string | undefined, actual: string | undefined): void {
   if (expected === undefined || actual === undefined || canMachinesMix(expected, actual)) return;
   // The echo machine returns the request, which the caller reports as a response of the wrong machine.
   if (expected !== 'kv' || actual !== 'echo') throw createWrongMachineError(expected, actual);

@@ -27,7 +27,7 @@ export async function* listKvItems(
   let lastKey: string | undefined;
   for (let remaining = limit; remaining > 0; ) {
     const query = { op: 'list', prefix, after: lastKey, limit: Math.min(remaining, LIST_ITEMS_MAX) };
-    const page = parseKvResponse(await client.query(JSON.stringify(query), options));
+    const page = parseKvResponse(await client.query(JSON.stringify(query), { ...options, machine: 'kv' }));
     const items = getField(page, 'items');
     if (!Array.isArray(items)) throw createNotKvStoreError();
     yield* items;

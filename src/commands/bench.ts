@@ -4,6 +4,7 @@ import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/fl
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
+import { requireMachine } from '../client/client.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
@@ -70,6 +71,7 @@ latency of a request includes its wait for a free connection. To measure a leade
     if (url === null) throw createUsageError('The leader has no address.');
     if (flags.server === undefined && !isLoopbackUrl(url))
       throw createUsageError(`The leader runs on another machine. To measure it, add --server ${url}`);
+    requireMachine('kv', (await withClient(flags, (client) => client.status(url))).machine);
     const settings = {
       url,
       connections: flags.connections ?? DEFAULT_CONNECTIONS,

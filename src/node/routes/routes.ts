@@ -19,6 +19,7 @@ import {
 } from '../../net/http/route.ts';
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
+import { describeMachine, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { createCommandsRoute } from './commands-route.ts';
@@ -76,9 +77,8 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     },
     ...createAdministrationRoutes(service, toCheckedOptions),
     ...createSnapshotRoutes(service, toCheckedOptions),
-    ...(node.machine === 'kv' ? createItemRoutes(createItemStore(service, node.clusterId)) : []),
+    ...createKvRoutes(options),
     createLogRoute(service, (request) => requireSameCluster(node.clusterId, request)),
-    createWatchRoute(service, (request) => requireSameCluster(node.clusterId, request)),
     createGetRoute(PATHS.status, 'read', () => buildJsonResponse(200, buildNodeStatus(options))),
     createGetRoute(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
@@ -93,6 +93,18 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     createLivenessRoute(),
     createGetRoute(PATHS.ready, null, () => handleReadiness(service)),
   ];
+}
+
+/** With a user's machine, these routes explain why they fail: a 404 would look like a missing key. */
+function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesOptions): readonly AnyRoute[] {
+  const itemRoutes = createItemRoutes(createItemStore(service, clusterId));
+  const watchRoute = createWatchRoute(service, (request) => requireSameCluster(clusterId, request));
+  if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
+  const handle = (): never => {
+    const message = `This cluster runs ${describeMachine(machine)}, not ${describeMachine('kv')}.`;
+    throw new WrongMachineError(message, [], 'unsupported');
+  };
+  return [...itemRoutes, watchRoute].map((route) => ({ ...route, handle }));
 }
 
 function createItemStore(service: RaftService, clusterId: string): ItemStore {

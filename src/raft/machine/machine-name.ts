@@ -27,6 +27,11 @@ export function isDefinedName(name: string): boolean {
   return !RESERVED_NAMES.includes(name);
 }
 
+/** Whether `name` is that of a defined or custom machine: one that is known not to be built in. */
+export function isUserMachine(name: string): boolean {
+  return name === CUSTOM_MACHINE || isDefinedName(name);
+}
+
 /** Whether nodes with these machines may be in one cluster. An unnamed machine may be any but a defined one. */
 export function canMachinesMix(one: string, other: string): boolean {
   if (one === other) return true;
