@@ -11,6 +11,7 @@ import { isOutage } from '../client/coordination/kv-connection.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
+import { isUserMachine } from '../raft/machine/machine-name.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';
@@ -44,6 +45,8 @@ export interface StopPermit {
 interface StopContext extends Omit<StopPermit, 'index'> {
   readonly targetCluster: TargetCluster;
   readonly client: RaftClient;
+  /** False for a user's machine: reservations are locks of the key-value store. */
+  readonly canReserve: boolean;
 }
 
 /** Returns a permit if the cluster keeps its majority without the node. Throws `quorum-at-risk` or `usage`. */
@@ -76,7 +79,8 @@ export async function requestStopPermit(
 
 /** Releases the reservations of a node. The returned `index` is null if it had none. */
 export function releaseStopReservations(targetCluster: TargetCluster, nodeNameOrId: string): Promise<StopPermit> {
-  return runWithStopContext(targetCluster, nodeNameOrId, async ({ client, id, name }) => {
+  return runWithStopContext(targetCluster, nodeNameOrId, async ({ client, id, name, canReserve }) => {
+    if (!canReserve) return { id, name, index: null };
     const firstHolder = (await fetchReservations(client)).get(id);
     let holder = firstHolder;
     while (holder !== undefined) {
@@ -107,9 +111,10 @@ async function runWithStopContext<T>(
   // `source` is the status of a responding node. Without one, `requireLeader` throws the error that explains why.
   if (clusterView.source === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
+  const canReserve = !isUserMachine(clusterView.source?.machine ?? 'kv');
   const client = createClient(toClientOptions(clusterView));
   try {
-    return await action({ targetCluster, client, id, name: name ?? id });
+    return await action({ targetCluster, client, id, name: name ?? id, canReserve });
   } finally {
     client.close();
   }
