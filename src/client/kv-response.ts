@@ -9,7 +9,7 @@ export function parseKvResponse(response: Uint8Array): unknown {
   return json;
 }
 
-export function throwIfKvError(response: Uint8Array): void {
+function throwIfKvError(response: Uint8Array): void {
   const message = findKvErrorMessage(response);
   if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }

@@ -7,13 +7,14 @@ import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
-import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { CommandValidator } from '../cli/kv/command-input.ts';
 import { LineTracker } from '../cli/kv/line-tracker.ts';
+import { formatResponse, throwIfRejected, toResponseJson } from '../cli/kv/machine-response.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { findKvErrorMessage, throwIfKvError } from '../client/kv-response.ts';
-import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
-import { createUsageError, toRaftError } from '../lib/errors.ts';
+import { findKvErrorMessage } from '../client/kv-response.ts';
+import { encodeUtf8 } from '../lib/bytes.ts';
+import { createUsageError, type RaftError, toRaftError } from '../lib/errors.ts';
+import { isDefinedName } from '../raft/machine/machine-name.ts';
 import type { CommandResult } from '../raft/service.ts';
 
 export class SendCommand extends BaseCommand {
@@ -27,6 +28,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'put greeting hello'",
+    `<%= config.bin %> <%= command.id %> add '"mail"'`,
     '<%= config.bin %> <%= command.id %> - < commands.txt',
     '<%= config.bin %> <%= command.id %> --file picture.png --json',
   ];
@@ -34,6 +36,10 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
   static override args = {
     text: Args.string({
       description: 'The command, or - to read one per line from standard input.',
+      ignoreStdin: true,
+    }),
+    input: Args.string({
+      description: 'For a machine from defineMachine: the input of the command TEXT, as JSON.',
       ignoreStdin: true,
     }),
   };
@@ -50,25 +56,30 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SendCommand);
-    const { text } = args;
+    const { text, input } = args;
     if ((text === undefined) === (flags.file === undefined)) {
       throw createUsageError('Give one command: a TEXT, - for standard input, or --file FILE.', [
         "raft command 'put greeting hello'",
       ]);
     }
     if (text === STDIO_PATH) {
+      if (input !== undefined) throw createExtraArgumentError(input);
       await withClient(flags, (client) => this.#sendLines(client, this.#createValidator(client, flags.timeout)));
       return;
     }
-    const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);
+    const typedText = input === undefined ? (text ?? '') : `${text} ${input}`;
+    const command = flags.file === undefined ? encodeUtf8(typedText) : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
-    const result = await withClient(flags, async (client) => {
-      const validated = await this.#createValidator(client, flags.timeout).validate(command);
+    await withClient(flags, async (client) => {
+      const validator = this.#createValidator(client, flags.timeout);
+      if (input !== undefined && !isDefinedName(await validator.getMachineName()))
+        throw createExtraArgumentError(input);
+      const validated = await validator.validate(command);
       if (validated === undefined) throw createUsageError('The command is empty.');
-      return this.sendWithInterruptNotice(() => client.command(validated));
+      const result = await this.sendWithInterruptNotice(() => client.command(validated));
+      throwIfRejected(client, result.response, 'command');
+      await this.#printResponse(client, result);
     });
-    throwIfKvError(result.response);
-    await this.#printResponse(result);
   }
 
   #createValidator(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
@@ -82,7 +93,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       const sendAll = async (): Promise<void> => {
         for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
-          await this.#printResponse(result);
+          await this.#printResponse(client, result);
           lineTracker.recordResponse(findKvErrorMessage(result.response));
         }
       };
@@ -98,18 +109,15 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     if (machineError !== undefined) throw machineError;
   }
 
-  async #printResponse({ index, term, response }: CommandResult): Promise<void> {
-    const text = tryDecodeUtf8(response);
-    if (this.jsonEnabled()) {
-      const responseBase64 = Buffer.from(response).toString('base64');
-      await this.writeJson({ index, term, response: text ?? null, responseBase64 });
-      return;
-    }
-    // A terminal gets escaped text, or hex for binary data. A pipe gets a line of text, or binary data unchanged.
-    const hex = `0x${Buffer.from(response).toString('hex')}`;
-    const outputText = process.stdout.isTTY ? escapeMultilineIfTty(text ?? hex) : text;
-    await this.write(
-      outputText === undefined || outputText.endsWith('\n') ? (outputText ?? response) : `${outputText}\n`,
-    );
+  async #printResponse(client: RaftClient, { index, term, response }: CommandResult): Promise<void> {
+    if (this.jsonEnabled()) await this.writeJson({ index, term, ...toResponseJson(client, response) });
+    else await this.write(formatResponse(client, response));
   }
+}
+
+function createExtraArgumentError(argument: string): RaftError {
+  return createUsageError(`Unexpected argument: ${argument}.`, [
+    'Usage: raft command [TEXT]',
+    'raft command --help   # explains its arguments and flags',
+  ]);
 }

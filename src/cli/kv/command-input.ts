@@ -28,8 +28,7 @@ export class CommandValidator {
     const needsNoCorrection = parsed.type === 'command' && parsed.bytes === bytes && parsed.warning === undefined;
     // Most commands return here, without the request that finds out which state machine the cluster runs.
     if (needsNoCorrection) return bytes;
-    this.#stateMachineName ??= this.#fetchStateMachineName();
-    if ((await this.#stateMachineName) !== 'kv') return bytes;
+    if ((await this.getMachineName()) !== 'kv') return bytes;
     if (parsed.type === 'blank') return undefined;
     if (parsed.type === 'problem') {
       const { message, suggestions } = parsed;
@@ -40,6 +39,12 @@ export class CommandValidator {
       this.#printNote(`${messagePrefix}${parsed.warning}`);
     }
     return parsed.bytes;
+  }
+
+  /** Asks the cluster once. Errors: `unreachable`. */
+  getMachineName(): Promise<string> {
+    this.#stateMachineName ??= this.#fetchStateMachineName();
+    return this.#stateMachineName;
   }
 
   async #fetchStateMachineName(): Promise<string> {

@@ -1,0 +1,43 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { BaseCommand, prose } from '../cli/base-command.ts';
+import { withClient } from '../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
+import { formatResponse, throwIfRejected, toResponseJson } from '../cli/kv/machine-response.ts';
+import { createUsageError } from '../lib/errors.ts';
+
+export class SendQuery extends BaseCommand {
+  static override summary = 'Send a query to the cluster and print the response.';
+
+  static override description =
+    prose`A query changes nothing, and sees every acknowledged command. For a machine from defineMachine, give the name of
+the query and its input; the result is printed as JSON. Other machines get the text. The exit code is 2 if the query fails.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> size',
+    "<%= config.bin %> <%= command.id %> 'get greeting' --stale",
+  ];
+
+  static override args = {
+    text: Args.string({ description: 'The query, or its name.', required: true, ignoreStdin: true }),
+    input: Args.string({ description: 'The input of the query, as JSON.', ignoreStdin: true }),
+  };
+
+  static override flags = {
+    stale: Flags.boolean({ description: 'Read from any node. The response may be outdated.' }),
+    ...serverFlags,
+    ...timeoutFlags,
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(SendQuery);
+    const query = args.input === undefined ? args.text : `${args.text} ${args.input}`;
+    if (query.trim() === '') throw createUsageError('The query is empty.');
+    await withClient(flags, async (client) => {
+      const response = await client.query(query, { consistency: flags.stale ? 'stale' : 'linearizable' });
+      throwIfRejected(client, response, 'query');
+      if (this.jsonEnabled()) await this.writeJson(toResponseJson(client, response));
+      else await this.write(formatResponse(client, response));
+    });
+  }
+}
