@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isTlsNode } from '../../operate/local/cluster-tls.ts';
 import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
@@ -10,7 +11,7 @@ import { CLUSTER_DEFAULTS, type ClusterUpOptions, getNodePort } from '../../oper
  * that have the intended effect. Returns undefined if the cluster matches the flags.
  */
 export function describeIgnoredFlags(
-  { dir, nodes, initialPeers, machine }: Cluster,
+  { dir, nodes, initialPeers, machine, machineFile }: Cluster,
   { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
 ): string | undefined {
   // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
@@ -21,7 +22,7 @@ export function describeIgnoredFlags(
   const ignored = [...(hasOtherSize ? [`-n ${count}`] : []), ...(hasOtherPorts ? [`--base-port ${basePort}`] : [])];
   if (ignored.length === 0) return undefined;
   const suggestedPort = hasOtherPorts ? basePort : 0;
-  const inheritedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
+  const inheritedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${quoteShellArg(machineFile ?? machine)}`}`;
   const existingSummary = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,

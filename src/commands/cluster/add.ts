@@ -4,6 +4,7 @@ import { prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
+import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { MEMBERS_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
@@ -45,6 +46,7 @@ another terminal, it shows their output and stops them with the others.`;
     if (args.name !== undefined && flags.nodes !== undefined) throw createUsageError('Give a NAME or -n, not both.');
     // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(await requireCluster(flags.dir));
+    await requireLoadableMachine(cluster);
     const memberKind = flags.learner ? 'learner' : 'voter';
     const addedNodes: ClusterNode[] = [];
     for (let remaining = flags.nodes ?? 1; remaining > 0; remaining--) {

@@ -1,9 +1,12 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, secondsFlag } from '../../cli/flags/flags.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
+import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
@@ -27,6 +30,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     timeout: secondsFlag({
       description: `How long to wait until a node may stop, and until it has caught up. Default: ${DEFAULT_TIMEOUT_MS / 1_000}.`,
     }),
+    machine: createMachineFlag('A newer file of your own state machine, which the cluster remembers.'),
     ...dirFlags,
   };
 
@@ -36,6 +40,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     const { argv, flags } = await this.parse(ClusterRestart);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
+    await saveMachineFile(cluster, (await requireLoadableMachine(cluster, flags.machine)).machineFile);
     this.continueWithoutOutput();
     const interruptSignal = this.#createInterruptSignal();
     try {

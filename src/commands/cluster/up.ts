@@ -3,16 +3,18 @@ import { formatSnapshotPosition, loadSnapshotArgument, pointInTimeFlags } from '
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
+import { loadClusterMachine, requireLoadableMachine, requireRestorable } from '../../cli/node/machine-checks.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
+import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import {
   describeExit,
@@ -28,7 +30,7 @@ import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { isBuiltInName } from '../../raft/machine/machine-name.ts';
+import { isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -43,6 +45,7 @@ nodes keep running.`;
   static override examples = [
     '<%= config.bin %> <%= command.id %> -n 5',
     '<%= config.bin %> <%= command.id %> -n 3 --dir ./other --base-port 0 --detach',
+    '<%= config.bin %> <%= command.id %> -n 3 --machine queue.js',
   ];
 
   static override flags = {
@@ -85,19 +88,22 @@ nodes keep running.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterUp);
+    const { machine, machineFile } = flags.machine === undefined ? {} : await loadClusterMachine(flags.machine);
     const snapshot =
       flags.restore === undefined
         ? undefined
         : await loadSnapshotArgument(flags.restore, flags, (text) => this.note(text));
+    if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
     const preparedCluster = await prepareCluster({
       ...layoutFlags,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
-      machine: flags.machine === undefined ? undefined : (await loadMachine(flags.machine)).name,
-      machineFile: flags.machine === undefined || isBuiltInName(flags.machine) ? undefined : flags.machine,
+      machine,
+      machineFile,
       tls: flags.tls,
       mustBeNew: snapshot !== undefined,
     });
+    await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
     const ignoredFlagsNote = describeIgnoredFlags(preparedCluster, layoutFlags);
     if (ignoredFlagsNote !== undefined) this.note(ignoredFlagsNote);
     if (snapshot !== undefined) {
@@ -211,8 +217,10 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
+  const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';
   const commands = [
-    `raft command 'put greeting hello'${dirFlag}`,
+    `raft command ${isBuiltInName(machine) ? "'put greeting hello'" : request}${dirFlag}`,
+    ...(isBuiltInName(machine) ? [] : [`raft query ${request}${dirFlag}`]),
     ...(machine === 'kv' ? [`raft kv get greeting${dirFlag}`] : []),
     `raft status${dirFlag}`,
     `raft log inspect ${nodes[0]?.name}${dirFlag}`,

@@ -7,6 +7,7 @@ import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts'
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
+import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -66,6 +67,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
+    await requireLoadableMachine(cluster);
     const targetCluster = toTargetCluster(cluster);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
     await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });

@@ -8,6 +8,7 @@ import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { requireMachineArgument } from './cluster-machine.ts';
 import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
 import { STOP_GRACE_MS } from './stop-nodes.ts';
@@ -39,7 +40,7 @@ export interface LaunchedNode {
 
 /**
  * Starts each node in its own process. Opens all output files first, so that either all nodes start or none does.
- * Throws `not-permitted` or `cannot-create`.
+ * Throws `not-permitted`, `cannot-create`, or `no-such-file` if the file of the state machine is gone.
  */
 export async function launchNodes(
   cluster: Cluster,
@@ -162,7 +163,7 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     `--name=${node.name}`,
     `--data-dir=${node.dataDir}`,
     `--cluster-id=${cluster.clusterId}`,
-    `--machine=${cluster.machineFile ?? cluster.machine}`,
+    `--machine=${requireMachineArgument(cluster)}`,
     `--output-file=${node.outputPath}`,
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
     ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),

@@ -1,6 +1,8 @@
 import { RaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree } from './free-ports.ts';
 import { findNodeProcess, type ProcessLookup } from './node-process.ts';
@@ -35,7 +37,7 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
     });
   assertFlagsMatchCluster(existing, options);
-  await assertNoNodeRunning(existing, processLookup);
+  await assertNoNodeRunning(existing, options, processLookup);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return existing;
 }
@@ -65,18 +67,19 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
 }
 
 /** Rejects flags that would be misleading to ignore: another state machine, or `--tls` without TLS. */
-function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOptions): void {
-  const createMismatchError = (mismatch: string): RaftError =>
-    new RaftError('configuration', `The cluster in ${cluster.dir} ${mismatch}.`, {
+function assertFlagsMatchCluster(cluster: Cluster, { machine, machineFile, tls }: ClusterUpOptions): void {
+  if (machine !== undefined) requireSameMachine(cluster, { machine, machineFile });
+  if (tls === true && !cluster.nodes.some(isTlsNode))
+    throw new RaftError('configuration', `The cluster in ${cluster.dir} does not use TLS.`, {
       suggestions: ['Continue with it: raft cluster up', 'Or create another one: add --base-port 0 --dir DIR'],
     });
-  if (machine !== undefined && machine !== cluster.machine) {
-    throw createMismatchError(`runs the state machine "${cluster.machine}", not "${machine}"`);
-  }
-  if (tls === true && !cluster.nodes.some(isTlsNode)) throw createMismatchError('does not use TLS');
 }
 
-async function assertNoNodeRunning(cluster: Cluster, processLookup: ProcessLookup | undefined): Promise<void> {
+async function assertNoNodeRunning(
+  cluster: Cluster,
+  { machineFile }: ClusterUpOptions,
+  processLookup: ProcessLookup | undefined,
+): Promise<void> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processLookup)));
   const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
   if (running.length === 0) return;
@@ -84,6 +87,9 @@ async function assertNoNodeRunning(cluster: Cluster, processLookup: ProcessLooku
   throw new RaftError('already-running', `The cluster in ${cluster.dir} is already running: ${names}.`, {
     suggestions: [
       ...(running.length < cluster.nodes.length ? ['Start the other nodes: raft cluster start'] : []),
+      ...(machineFile === undefined
+        ? []
+        : [`Upgrade it node by node: raft cluster restart --machine ${quoteShellArg(machineFile)}`]),
       'Stop it: raft cluster down',
     ],
   });

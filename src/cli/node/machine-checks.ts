@@ -1,0 +1,48 @@
+// Checks the state machine of a local cluster before a command creates, stops or removes anything.
+
+import type { Cluster } from '../../operate/local/cluster-format.ts';
+import {
+  type ClusterMachine,
+  requireMachineArgument,
+  requireSameMachine,
+} from '../../operate/local/cluster-machine.ts';
+import {
+  CUSTOM_MACHINE,
+  describeMachine,
+  findSnapshotMachine,
+  isBuiltInName,
+  isDefinedName,
+  UNNAMED_MACHINE,
+  WrongMachineError,
+} from '../../raft/machine/machine-name.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { loadMachine } from '../flags/machine-flag.ts';
+
+/** Loads a value of `--machine`, to learn the machine's name. Errors: `usage`. */
+export async function loadClusterMachine(nameOrFile: string): Promise<ClusterMachine> {
+  if (isBuiltInName(nameOrFile)) return { machine: nameOrFile };
+  return { machine: (await loadMachine(nameOrFile)).name, machineFile: nameOrFile };
+}
+
+/** Returns the cluster's machine from `nameOrFile`. Throws if that is missing, does not load, or is another machine. */
+export async function requireLoadableMachine(
+  cluster: Cluster,
+  nameOrFile = requireMachineArgument(cluster),
+): Promise<ClusterMachine> {
+  const loaded = await loadClusterMachine(nameOrFile);
+  requireSameMachine(cluster, loaded);
+  return loaded;
+}
+
+/** Throws `configuration` if `machine` cannot start from the snapshot. */
+export function requireRestorable({ state }: Snapshot, machine: string): void {
+  const owner = findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? UNNAMED_MACHINE;
+  if (owner === machine || (machine === 'echo' && owner === UNNAMED_MACHINE)) return;
+  // A plain machine has its own format, or wraps the key-value store.
+  if (machine === CUSTOM_MACHINE && !isDefinedName(owner)) return;
+  throw new WrongMachineError(
+    `The state to restore is of ${describeMachine(owner)}, not of ${describeMachine(machine)}. Nothing was created.`,
+    [`Name its machine: --machine ${isBuiltInName(owner) ? owner : 'FILE'}`],
+  );
+}

@@ -1,0 +1,41 @@
+// Checks and updates the state machine of a local cluster.
+
+import { existsSync } from 'node:fs';
+import { RaftError } from '../../lib/errors.ts';
+import { describeMachine, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { editCluster } from './cluster-file.ts';
+import type { Cluster } from './cluster-format.ts';
+
+export type ClusterMachine = Pick<Cluster, 'machine' | 'machineFile'>;
+
+/** Returns the value of `--machine` for the nodes. Throws `no-such-file` if the machine's file is gone. */
+export function requireMachineArgument({ dir, machine, machineFile }: Cluster): string {
+  if (isBuiltInName(machine)) return machine;
+  if (machineFile !== undefined && existsSync(machineFile)) return machineFile;
+  const problem = machineFile === undefined ? 'its file is not known' : `${machineFile} does not exist`;
+  throw new RaftError('no-such-file', `The cluster in ${dir} runs ${describeMachine(machine)}, but ${problem}.`, {
+    suggestions: [
+      'raft cluster up --machine FILE   # if the cluster is stopped',
+      'raft cluster restart --machine FILE   # if it runs',
+    ],
+  });
+}
+
+/** Throws `configuration` unless the cluster runs this machine. */
+export function requireSameMachine(cluster: Cluster, { machine, machineFile }: ClusterMachine): void {
+  if (machine === cluster.machine) return;
+  const origin = machineFile === undefined ? '' : ` of ${machineFile}`;
+  throw new WrongMachineError(
+    `The cluster in ${cluster.dir} runs the state machine "${cluster.machine}", not "${machine}"${origin}.`,
+    [
+      `Continue with it: raft cluster up${isBuiltInName(cluster.machine) ? '' : ' --machine FILE'}`,
+      'Or create another one: add --base-port 0 --dir DIR',
+    ],
+  );
+}
+
+/** Stores the file that nodes load from their next start on. Does nothing if `machineFile` is undefined. */
+export async function saveMachineFile(cluster: Cluster, machineFile: string | undefined): Promise<Cluster> {
+  if (machineFile === undefined || machineFile === cluster.machineFile) return cluster;
+  return editCluster(cluster, async (current) => ({ ...current, machineFile }));
+}

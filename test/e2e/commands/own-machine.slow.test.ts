@@ -1,0 +1,71 @@
+import { existsSync } from 'node:fs';
+import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { TestCluster } from './cluster-runner.ts';
+
+const QUEUE_FILE = new URL('../../fixtures/machines/queue.js', import.meta.url);
+const UP = ['cluster', 'up', '--base-port', '0', '--detach'];
+
+describe('a local cluster with a machine from a file', () => {
+  let cluster: TestCluster;
+  const getPath = (name: string) => join(cluster.dir, '..', name);
+  const writeVariant = async (name: string, from: string, to: string) => {
+    await writeFile(getPath(name), (await readFile(QUEUE_FILE, 'utf8')).replace(from, to));
+    return getPath(name);
+  };
+  const failure = (code: number, text: string | RegExp) => ({ code, stderr: expect.stringMatching(text) });
+
+  beforeAll(async () => {
+    cluster = await TestCluster.create();
+    await copyFile(QUEUE_FILE, getPath('queue.mjs'));
+    expect(await cluster.run(...UP, '-n', '3', '--machine', getPath('queue.mjs'))).toMatchObject({ code: 0 });
+  });
+  afterAll(() => cluster[Symbol.asyncDispose]());
+
+  it('prints the results of commands and queries, and what a command throws', async () => {
+    expect(await cluster.run('command', 'add', '"mail"')).toMatchObject({ code: 0, stdout: '1\n' });
+    const { stdout } = await cluster.run('query', 'size', '--json');
+    expect(JSON.parse(stdout)).toMatchObject({ result: 1, response: '{"ok":true,"result":1}' });
+    expect(await cluster.run('command', 'remove', '9')).toMatchObject(failure(2, 'Error: There is no job 9\n'));
+  });
+
+  it('is refused by the tools of the key-value store, and has no reservation to release', async () => {
+    const refusal = /runs the machine "queue", not the key-value store/;
+    for (const command of ['kv list', 'kv watch a', 'bench --duration 1 --rate 1'])
+      expect((await cluster.run(...command.split(' '))).stderr).toMatch(refusal);
+    const response = await fetch(`${(await cluster.node('node1')).url}/kv/a`);
+    expect([response.status, await response.text()]).toEqual([501, expect.stringContaining('queue')]);
+    await cluster.do('node may-stop node1 --release');
+  });
+
+  it('creates no cluster of another machine from its snapshot', async () => {
+    await cluster.run('snapshot', 'save', getPath('snapshot'));
+    await using restored = await TestCluster.create();
+    const result = await restored.run(...UP, '-n', '1', '--restore', getPath('snapshot'));
+    expect(result).toMatchObject(failure(78, /"queue", not of the key-value store/));
+    expect(existsSync(restored.dir)).toBe(false);
+  });
+
+  it('stops no node without its file or for another machine, and upgrades with a newer file', async () => {
+    await rm(getPath('queue.mjs'));
+    for (const command of ['cluster restart', 'node rejoin node2'])
+      expect(await cluster.run(...command.split(' '))).toMatchObject(failure(66, 'queue.mjs does not exist'));
+    const other = await writeVariant('other.mjs', "'queue'", "'other'");
+    expect(await cluster.run('cluster', 'restart', '--machine', other)).toMatchObject(failure(78, /"queue".*"other"/));
+
+    const newer = await writeVariant('newer.mjs', 'commands: {', 'commands: { put: (_, value) => value,');
+    expect(await cluster.run('cluster', 'restart', '--machine', newer)).toMatchObject({ code: 0 });
+    // The key-value store would get a note about the quotes.
+    expect(await cluster.run('command', 'put "a b"')).toMatchObject({ code: 0, stdout: '"a b"\n', stderr: '' });
+  });
+});
+
+it('the key-value store answers a query as text, and takes a command as one argument only', async () => {
+  await using cluster = await TestCluster.up(1);
+  expect(await cluster.run('command', 'get', 'a')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('Unexpected argument: a.'),
+  });
+  expect(JSON.parse((await cluster.run('query', 'get a')).stdout)).toMatchObject({ ok: true, found: false });
+});
