@@ -30,6 +30,7 @@ import {
   findOutdatedMajority,
   findOutdatedNodes,
 } from './rules/data-integrity-rules.ts';
+import { findOtherMachines, findUnnamedMachines } from './rules/machine-rules.ts';
 import { findBrokenLinks, findSlowNetwork } from './rules/network-rules.ts';
 import {
   findCpuStarvation,
@@ -54,6 +55,7 @@ const RULES: readonly HealthRule[] = [
   findRejectedCertificates,
   findMovedNodes,
   findCopiedNodes,
+  findOtherMachines,
   findUnresponsiveLeader,
   findMajorityOutOfReach,
   findOutdatedMajority,
@@ -84,6 +86,7 @@ const RULES: readonly HealthRule[] = [
   findClockSkew,
   findExpiringCertificates,
   findNodesOutOfReach,
+  findUnnamedMachines,
 ];
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */

@@ -108,6 +108,8 @@ export interface UpgradeProgress {
   readonly levelMax: number | null;
   /** Names of the members that keep the cluster below `levelMax`: they run an older version or do not respond. */
   readonly heldBackBy: readonly string[];
+  /** The commands of a defined machine that only some members have, and the names of the others. Absent if none. */
+  readonly missingCommands?: readonly { readonly command: string; readonly nodes: readonly string[] }[];
 }
 
 /** The stable identifier of a kind of problem, for scripts. */
@@ -154,6 +156,9 @@ export type ProblemCode =
   // A node runs but is not a member.
   | 'not-added'
   | 'states-differ'
+  | 'machines-differ'
+  // A member runs an unnamed state machine, which may or may not be that of the others.
+  | 'machine-unnamed'
   | 'clock-differs'
   | 'certificate-expires'
   | 'quota-near'

@@ -16,7 +16,19 @@ export function computeUpgradeProgress({ nodes, membershipSource }: Observation)
   const isMember = ({ id }: ObservedNode) => membershipSource?.members.some((member) => member.id === id) === true;
   const blocksUpgrade = ({ report }: ObservedNode) => report === null || getLevelMax(report.status) < levelMax;
   const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && blocksUpgrade(node));
-  return { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
+  const missingCommands = listMissingCommands(
+    nodes.filter((node) => isMember(node) && node.report?.status.machine === membershipSource?.machine),
+  );
+  const progress = { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
+  return missingCommands.length === 0 ? progress : { ...progress, missingCommands };
+}
+
+function listMissingCommands(members: readonly ObservedNode[]): NonNullable<UpgradeProgress['missingCommands']> {
+  const getCommands = ({ report }: ObservedNode) => report?.status.commands ?? [];
+  return [...new Set(members.flatMap(getCommands))].flatMap((command) => {
+    const nodes = members.filter((node) => !getCommands(node).includes(command)).map(({ name }) => name);
+    return nodes.length === 0 ? [] : [{ command, nodes }];
+  });
 }
 
 /** A node of release 0.1.0 reports no `levelMax`, and supports level 0. */
@@ -24,17 +36,24 @@ function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
 
-/** Whether the nodes run different versions, or new features are not enabled yet. */
+/** Whether the nodes run different versions of raft or of their machine, or new features are not enabled yet. */
 export function isUpgrading({
   nodes,
   upgrade,
   leader,
 }: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): boolean {
+  if (upgrade.missingCommands !== undefined) return true;
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
 }
 
 /** Returns lines with each node's version and what the upgrade waits for. The last may be a command to run. */
-export function describeUpgrade({
+export function describeUpgrade(overview: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): readonly string[] {
+  const gaps = overview.upgrade.missingCommands?.map(({ command, nodes }) => `${command} on ${nodes.join(', ')}`);
+  const note = `The members run different versions of their machine. Commands that are missing: ${gaps?.join('; ')}.`;
+  return [...(gaps === undefined ? [] : [note]), ...describeVersions(overview)];
+}
+
+function describeVersions({
   nodes,
   upgrade,
   leader,

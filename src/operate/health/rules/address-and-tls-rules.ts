@@ -7,6 +7,7 @@ import { stripScheme } from '../../../lib/node-url.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
+import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
@@ -91,8 +92,9 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
     const message = `${addressText}, and do not vote for it.`;
+    const machineFlag = isUserMachine(node.report?.status.machine ?? 'kv') ? ' --machine FILE' : '';
     const suggestion = {
-      text: `raft node run --data-dir DIR --moved ${movedFlagValue}   # on its machine, after you have stopped it`,
+      text: `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its machine, after you have stopped it`,
     };
     return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
