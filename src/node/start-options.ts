@@ -19,6 +19,7 @@ import { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { checkClusterId } from './cluster-id.ts';
+import { readNodeIdentity } from './data-directory.ts';
 import { fetchClusterStatus } from './join-cluster.ts';
 import { type NodeFlags, resolveNodeSettings, type SettingFormatter } from './node-settings.ts';
 import type { NodeOptions } from './open-node.ts';
@@ -99,7 +100,11 @@ export async function resolveStartOptions(
     heartbeatMs: requireMilliseconds('heartbeatMs', options.heartbeatMs),
   };
   const id =
-    mapPresent(options.id, (given) => requireNodeId(String(given))) ?? saved?.id ?? (await findId(flags, machine));
+    mapPresent(options.id, (given) => requireNodeId(String(given))) ??
+    saved?.id ??
+    // A restored directory has an id, but no settings yet.
+    (await readNodeIdentity(dataDir))?.id ??
+    (await findId(flags, machine));
   const settings = resolveNodeSettings({ ...flags, id }, saved, dataDir, formatOption);
   return { ...settings, dataDir, clusterId: mapPresent(options.clusterId, checkClusterId) };
 }
