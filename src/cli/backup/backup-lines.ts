@@ -10,6 +10,7 @@ import type { BackupContents, RestorePoint } from '../../operate/backup/contents
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
+import { describeMachine } from '../../raft/machine/machine-name.ts';
 import { type Column, renderTable } from '../io/table.ts';
 import { formatKvValue } from '../log/change-lines.ts';
 
@@ -45,6 +46,8 @@ export function describeBackupEvent(event: BackupEvent): string {
       return `The last state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
     case 'snapshot-failed':
       return `Could not save a snapshot, and will try again: ${escapeControlCharacters(event.reason)}`;
+    case 'not-replayed':
+      return `The entries are saved, but not replayed as a test. ${escapeControlCharacters(event.reason)}`;
     case 'waiting':
       return `Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
     default:
@@ -55,17 +58,20 @@ export function describeBackupEvent(event: BackupEvent): string {
 /** Renders a table of the index ranges that can be restored and the gaps between them, then a summary line. */
 export function renderBackupContents({
   clusterId,
+  machine,
+  needsMachine,
   ranges,
   lastIndex,
   snapshots,
   files,
   bytes,
 }: BackupContents): string {
-  if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
+  if (clusterId === null || machine === null) return 'No snapshot is intact, so nothing can be restored.';
   const formatTime = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, rangeIndex) => {
     const nextRangeStart = ranges[rangeIndex + 1]?.from ?? { index: lastIndex + 1, time: null };
-    const row = ['restorable', formatTime(from), formatTime(to), String(from.index), String(to.index)];
+    const state = needsMachine && to.index > from.index ? 'needs --machine' : 'restorable';
+    const row = [state, formatTime(from), formatTime(to), String(from.index), String(to.index)];
     return nextRangeStart.index > to.index + 1
       ? [
           row,
@@ -80,7 +86,8 @@ export function renderBackupContents({
       : [row];
   });
   const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
-  return `${renderTable(COLUMNS, rows)}\n${summary}`;
+  const machineNote = `This backup is of ${describeMachine(machine)}. Without --machine FILE, only its snapshots can be restored: --index ${snapshots.join(', ')}.`;
+  return [renderTable(COLUMNS, rows), summary, ...(needsMachine ? [machineNote] : [])].join('\n');
 }
 
 export function renderBackupVerifyResult(result: BackupVerifyResult): string {

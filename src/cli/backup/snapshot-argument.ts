@@ -10,6 +10,7 @@ import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { integerFlag } from '../flags/flags.ts';
+import { loadMachine } from '../flags/machine-flag.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
@@ -38,18 +39,26 @@ export const pointInTimeFlags = {
 export interface PointInTimeFlags {
   readonly at: bigint | Date | undefined;
   readonly index: number | undefined;
+  /** The value of `--machine`, with which the entries are replayed. */
+  readonly machine?: string | undefined;
 }
 
-/** Loads a snapshot file, or a backup directory's state at the given index or time (by default the latest). */
+/**
+ * Loads a snapshot file, or a backup directory's state at the given index or time (by default the latest). Throws
+ * `configuration` if it is not of the given machine.
+ */
 export async function loadSnapshotArgument(
   path: string,
-  { index, at }: PointInTimeFlags,
+  { index, at, machine: machineFlag }: PointInTimeFlags,
   printNote: (text: string) => void,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
+  const machine = machineFlag === undefined ? undefined : await loadMachine(machineFlag);
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
+    // Loading the state also shows whether this version of the machine has all enabled commands.
+    if (machine !== undefined) new (await import('../../operate/backup/replay.ts')).BackupReplay(snapshot, machine);
     if (pointInTime === undefined) return snapshot;
     throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);
   }
@@ -64,7 +73,7 @@ export async function loadSnapshotArgument(
       pointInTime instanceof Date
         ? await findBackupIndexAt(backup, pointInTime.getTime())
         : Number(pointInTime ?? lastBackupIndex);
-    return { snapshot: await restoreStateAt(backup, targetIndex), last: lastBackupIndex };
+    return { snapshot: await restoreStateAt(backup, targetIndex, machine), last: lastBackupIndex };
   });
   if (pointInTime instanceof Date && snapshot.info.index === lastBackupIndex)
     printNote(

@@ -4,6 +4,7 @@ import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
+import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { runBackup } from '../../operate/backup/runner.ts';
@@ -14,7 +15,8 @@ export class BackupCommand extends BaseCommand {
   static override description =
     prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and continues where it
 was when you start it again. A file never changes once it has its name, so you can copy the directory while it grows.
-Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored.`;
+Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored;
+for your own state machine, only with --machine FILE.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',
@@ -31,6 +33,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       parse: async (text) => parseRetentionMs(text),
     })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
+    machine: createMachineFlag('The file of your own state machine, to test that the last state can be restored.'),
     ...serverFlags,
   };
 
@@ -46,6 +49,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,
+      machine: flags.machine === undefined ? undefined : await loadMachine(flags.machine),
       stopSignal: stopController.signal,
       report: (event) =>
         this.printResult(

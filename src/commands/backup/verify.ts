@@ -1,6 +1,7 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { renderBackupVerifyResult } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { withBackupListing } from '../../operate/backup/directory.ts';
@@ -18,10 +19,13 @@ missing, but are no damage.`;
 
   static override args = backupArgument;
 
+  static override flags = { machine: createMachineFlag('The file of your own state machine, to replay its entries.') };
+
   async run(): Promise<void> {
-    const { args } = await this.parse(BackupVerify);
+    const { args, flags } = await this.parse(BackupVerify);
+    const machine = flags.machine === undefined ? undefined : await loadMachine(flags.machine);
     const result = await withThroughputBar('Replaying', (bar) =>
-      withBackupListing(args.backup, (backup) => verifyBackup(backup, bar.update)),
+      withBackupListing(args.backup, (backup) => verifyBackup(backup, bar.update, machine)),
     );
     this.printResult(result, () => renderBackupVerifyResult(result));
     if (!result.ok) this.exit(getExitCode('damaged'));

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { parseClusterTarget } from '../../cli/backup/arguments.ts';
 import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
+import { formatMachineArgument } from '../../cli/backup/machine-argument.ts';
 import {
   formatSnapshotPosition,
   loadSnapshotArgument,
@@ -13,6 +14,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import { createClient } from '../../client/client.ts';
@@ -27,6 +29,7 @@ import {
   type KeyComparison,
   sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
+import { getSnapshotOwner, MachineNeededError } from '../../operate/backup/snapshot-machine.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -63,6 +66,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       exclusive: ['to'],
     }),
     ...pointInTimeFlags,
+    machine: createMachineFlag('The file of your own state machine, which a state between two snapshots needs.'),
     prefix: Flags.string({ description: 'Restore the keys with this prefix.', helpValue: 'PREFIX', dependsOn: ['to'] }),
     to: Flags.string({
       description: 'The running cluster: its directory, or addresses of nodes.',
@@ -78,7 +82,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const { peers, output: outputDir, prefix, to: targetDirOrAddresses } = flags;
     const loadSnapshot = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
     if (peers !== undefined && outputDir !== undefined)
-      return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir);
+      return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir, flags.machine);
     if (prefix === undefined || targetDirOrAddresses === undefined)
       throw createUsageError('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
         HELP_SUGGESTION,
@@ -86,7 +90,11 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const clusterFlags = parseClusterTarget(targetDirOrAddresses, flags.tls);
     this.overrideClusterFlags(clusterFlags);
     const targetCluster = await findCluster(clusterFlags);
-    const snapshot = await loadSnapshot();
+    const snapshot = await loadSnapshot().catch((error: unknown) => {
+      // `--machine FILE` would not help here. `compareKeys` refuses this snapshot, and names both machines.
+      if (error instanceof MachineNeededError) return error.snapshot;
+      throw error;
+    });
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
     const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
     const comparison = compareKeys(snapshot, liveSnapshot, prefix);
@@ -127,7 +135,12 @@ empty prefix and the backup of another cluster get a warning with the number of 
     );
   }
 
-  async #createDataDirectories(snapshot: Snapshot, members: readonly PeerAddress[], outputDir: string): Promise<void> {
+  async #createDataDirectories(
+    snapshot: Snapshot,
+    members: readonly PeerAddress[],
+    outputDir: string,
+    machine: string | undefined,
+  ): Promise<void> {
     const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({
@@ -138,13 +151,15 @@ empty prefix and the backup of another cluster get a warning with the number of 
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificateCommands = suggestCertificateCommands(nodes);
+    const machineArgument = formatMachineArgument(machine, getSnapshotOwner(snapshot));
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.rewriteSuggestedCommands(
         [
           `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
           'Start each node on its machine:',
-          ...nodes.map((node) => `  ${suggestStartCommand(node)}`),
+          ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),
+          ...(machineArgument === '' ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
         ].join('\n'),
       ),
     );

@@ -1,8 +1,9 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { type BackupListing, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
-import { readBackupSnapshotInfo, readEntriesHeader, returnIfDamaged } from './files.ts';
+import { readBackupSnapshot, readEntriesHeader, returnIfDamaged } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
+import { getSnapshotOwner } from './snapshot-machine.ts';
 
 export interface RestorePoint {
   readonly index: number;
@@ -15,6 +16,10 @@ export interface BackupContents {
   readonly dir: string;
   /** Null if no snapshot could be read. */
   readonly clusterId: string | null;
+  /** The machine that wrote the snapshots: see `getSnapshotOwner`. Null if no snapshot could be read. */
+  readonly machine: string | null;
+  /** Whether `ranges` need a `--machine` that was not given. Without it, only `snapshots` can be restored. */
+  readonly needsMachine: boolean;
   /** The ranges of log indexes that can be restored. Entries are missing between consecutive ranges. */
   readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];
   /** The highest index in any file. If it is past the end of the last range, the entries in between are missing. */
@@ -31,13 +36,16 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   const { dir, snapshots, entriesFiles } = backup;
   const ranges: { from: RestorePoint; to: RestorePoint }[] = [];
   let clusterId: string | null = null;
+  let machine: string | null = null;
   // A chain is a snapshot and the files of log entries that follow it without a gap, up to index `last`.
   for (const chain of listRestoreChains(backup)) {
-    const info = await readBackupSnapshotInfo(chain.snapshot).catch(returnIfDamaged);
+    const snapshot = await readBackupSnapshot(chain.snapshot).catch(returnIfDamaged);
     // Start over without the damaged snapshot: a later one may still restore part of this range.
-    if (info instanceof RaftError)
+    if (snapshot instanceof RaftError)
       return await readBackupContents({ ...backup, snapshots: snapshots.filter((file) => file !== chain.snapshot) });
+    const { info } = snapshot;
     clusterId = info.clusterId;
+    machine = getSnapshotOwner(snapshot);
     ranges.push({
       from: toRestorePoint(info.index, info.timeMs),
       to: toRestorePoint(chain.last, await readLastEntryTime(chain, info.timeMs)),
@@ -47,6 +55,8 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   return {
     dir,
     clusterId,
+    machine,
+    needsMachine: machine !== null && machine !== 'kv',
     ranges,
     lastIndex: getLastBackupIndex(backup),
     snapshots: snapshots.map(({ index }) => index),

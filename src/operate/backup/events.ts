@@ -4,6 +4,8 @@ export type BackupEvent =
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** Entries were missed, so the state cannot be restored at any index in the range `from` to `to`. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
+  /** Entries were saved but not replayed as a test, because the code of the machine is missing or old. */
+  | { readonly type: 'not-replayed'; readonly reason: string }
   // `waiting`: the cluster is unavailable. `damaged`: the latest state cannot be restored from the files.
   | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }
   // Announces the retention period when the backup starts.

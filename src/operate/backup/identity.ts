@@ -3,8 +3,11 @@
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { canMachinesMix, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
-import { type ClusterLogPosition, writeMarker } from './files.ts';
+import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
+import { canOwnSnapshot, getSnapshotOwner } from './snapshot-machine.ts';
 
 const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
@@ -36,6 +39,28 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
   }
   for (const name of newIncarnations) await writeMarker(getIncarnationMarkerPath(dir, name));
   return getIncarnationMarkerPath(dir, requirePresent(newIncarnations[0] ?? incarnations[0], 'a node that was seen'));
+}
+
+/** Throws `configuration` if the cluster runs another machine than `machine`. */
+export function requireClusterMachine(clusterMachine: string, machine: MachineType): void {
+  if (canMachinesMix(clusterMachine, machine.name)) return;
+  throw new WrongMachineError(
+    `The cluster runs ${describeMachine(clusterMachine)}, not ${describeMachine(machine.name)}.`,
+    ['Correct --machine, or omit it.'],
+  );
+}
+
+/** Throws `configuration` if the newest intact snapshot in `dir` is of another machine than the cluster runs. */
+export async function requireBackupMachine(clusterMachine: string, dir: string): Promise<void> {
+  for (const file of (await listBackup(dir)).snapshots.toReversed()) {
+    const owner = await readBackupSnapshot(file).then(getSnapshotOwner, returnIfDamagedOrMissing);
+    if (owner instanceof RaftError) continue;
+    if (canOwnSnapshot(clusterMachine, owner)) return;
+    throw new WrongMachineError(
+      `${dir} is a backup of ${describeMachine(owner)}, but the cluster runs ${describeMachine(clusterMachine)}.`,
+      ['Choose a new directory.'],
+    );
+  }
 }
 
 /**

@@ -1,40 +1,61 @@
 import { Replay } from '../../inspect/replay/replay.ts';
-import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
-import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';
+import { createOtherVersionError } from '../../lib/errors.ts';
+import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
 import { createDamagedFileError, type EntryBatch, getEntryTimeMs } from './files.ts';
+import { getSnapshotOwner, MachineNeededError, requireSnapshotOwner } from './snapshot-machine.ts';
 
-/** Replays a backup's entries on a snapshot. Unless it is a key-value store, only the log position is tracked. */
+const MACHINE_MISMATCH_HINT = '. The machine of --machine may differ from that of the nodes, or not be deterministic';
+
+/** Replays a backup's entries on a snapshot. Without the code of its machine, only the log position is tracked. */
 export class BackupReplay {
   readonly #startSnapshot: Snapshot;
-  readonly #kvReplay: Replay | undefined;
+  readonly #replay: Replay | undefined;
+  readonly #mismatchHint: string;
   #info: SnapshotInfo;
   #isHashVerified = true;
 
-  constructor(startSnapshot: Snapshot) {
+  /** The key-value store needs no `machine`. Throws `configuration` if the snapshot is of another one. */
+  constructor(startSnapshot: Snapshot, machine?: MachineType) {
+    if (machine !== undefined) requireSnapshotOwner(startSnapshot, machine);
+    this.#mismatchHint = machine === undefined ? '' : MACHINE_MISMATCH_HINT;
     this.#startSnapshot = startSnapshot;
     this.#info = startSnapshot.info;
     // The second argument is a key whose values to track. The empty key never exists, so nothing is tracked.
-    this.#kvReplay = isKvSnapshot(decodeSessionSnapshot(startSnapshot.state).machineSnapshot)
-      ? new Replay(startSnapshot, '')
-      : undefined;
+    this.#replay =
+      machine !== undefined || getSnapshotOwner(startSnapshot) === 'kv'
+        ? new Replay(startSnapshot, '', machine?.create())
+        : undefined;
   }
 
   get info(): SnapshotInfo {
     return this.#info;
   }
 
+  /** Why `toSnapshot` cannot return a state after the first; undefined if it can. */
+  get missingMachineError(): MachineNeededError | undefined {
+    return this.#replay === undefined ? new MachineNeededError(this.#startSnapshot) : undefined;
+  }
+
   get stateHash(): number | undefined {
-    return this.#kvReplay?.hash;
+    return this.#replay?.hash;
+  }
+
+  /** Like `stateHash`, but also for a state that is too large for a node to hash. */
+  computeFullHash(): number | undefined {
+    const replay = this.#replay;
+    if (replay === undefined) return undefined;
+    return replay.hash ?? hashBytes(INITIAL_HASH, decodeSessionSnapshot(replay.serializeState()).machineSnapshot);
   }
 
   /** Whether the current state has matched a node's state hash. Also true if no entry has been replayed. */
   get isHashVerified(): boolean {
-    return this.#isHashVerified || this.#kvReplay === undefined;
+    return this.#isHashVerified || this.#replay === undefined;
   }
 
   /**
@@ -53,7 +74,7 @@ export class BackupReplay {
       if (entry.term < this.#info.term)
         throw createDamagedFileError(file, `does not follow entry ${this.#info.index} of term ${this.#info.term}`);
       this.#isHashVerified = false;
-      this.#kvReplay?.apply({
+      this.#replay?.apply({
         offset: 0,
         index: BigInt(entry.index),
         term: BigInt(entry.term),
@@ -69,25 +90,24 @@ export class BackupReplay {
       };
     }
     // The entries may have raised the cluster's feature level beyond what this release supports.
-    if ((this.#kvReplay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
-    if (throughIndex < file.last || stateHash === undefined || this.stateHash === undefined) return false;
-    if (this.stateHash !== stateHash)
-      throw createDamagedFileError(file, `leads to another state than a node had after entry ${file.last}`);
+    if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
+    const replayedHash = throughIndex < file.last || stateHash === undefined ? undefined : this.stateHash;
+    if (replayedHash === undefined) return false;
+    if (replayedHash !== stateHash)
+      throw createDamagedFileError(
+        file,
+        `leads to another state than a node had after entry ${file.last}${this.#mismatchHint}`,
+      );
     this.#isHashVerified = true;
     return true;
   }
 
-  /** Throws `unsupported` if entries were applied and the state machine is not the key-value store. */
+  /** Throws `unsupported` if entries were applied and the code of the machine is missing. */
   toSnapshot(): Snapshot {
     const { index } = this.#startSnapshot.info;
     if (this.#info.index === index) return this.#startSnapshot;
-    if (this.#kvReplay === undefined)
-      throw new RaftError(
-        'unsupported',
-        'This backup is not of the key-value store, so only its snapshots can be restored.',
-        { suggestions: [`The nearest one: --index ${index}`] },
-      );
-    const state = this.#kvReplay.serializeState();
-    return { info: { ...this.#info, level: this.#kvReplay.level }, state, bytes: state.length };
+    if (this.#replay === undefined) throw new MachineNeededError(this.#startSnapshot);
+    const state = this.#replay.serializeState();
+    return { info: { ...this.#info, level: this.#replay.level }, state, bytes: state.length };
   }
 }

@@ -8,10 +8,12 @@ import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
+import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { TargetCluster } from '../target-cluster.ts';
+import { getSnapshotOwner } from './snapshot-machine.ts';
 
 /** A key whose value differs between the cluster (`now`) and a snapshot (`restored`). Null means absent. */
 export interface KeyDifference {
@@ -44,6 +46,12 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
 }
 
 export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
+  const [savedOwner, liveOwner] = [getSnapshotOwner(backupSnapshot), getSnapshotOwner(liveSnapshot)];
+  if (isDefinedName(savedOwner) || isDefinedName(liveOwner))
+    throw new WrongMachineError(
+      `The backup is of ${describeMachine(savedOwner)}, and the cluster runs ${describeMachine(liveOwner)}. --prefix needs the key-value store on both sides.`,
+      ['Restore a new cluster instead, with --peers and --output.'],
+    );
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];
   if (savedState === undefined) throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
   if (liveState === undefined) throw createNotKvStoreError();

@@ -1,6 +1,7 @@
 import { rename, rm } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { syncDirectory } from '../../lib/sys/atomic-write.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import {
   type BackupListing,
   type BackupSnapshotFile,
@@ -46,7 +47,7 @@ export class Retention {
   }
 
   /** Deletes everything before the newest expired snapshot that can be restored. */
-  async prune(clocks: ClockReadings): Promise<void> {
+  async prune(clocks: ClockReadings, machine?: MachineType): Promise<void> {
     const backup = await listBackup(this.#dir);
     for (const baseSnapshot of backup.snapshots.toReversed()) {
       const expiredFiles = findFilesBefore(backup, baseSnapshot);
@@ -56,7 +57,7 @@ export class Retention {
       if (await this.#hasRecentFile(backup, baseSnapshot, clocks)) continue;
       // Replay one more entry, to prove that the snapshot matches the entries that are retained.
       const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
-      if ((await findRestoreProblem(backup, baseSnapshot, nextIndex)) !== undefined) continue;
+      if ((await findRestoreProblem(backup, baseSnapshot, nextIndex, machine)) !== undefined) continue;
       const bytes = await sumFileSizes(expiredFiles);
       // The start marker names the oldest required snapshot. Move it first, or deleted files could seem lost.
       await moveStartMarker(backup, baseSnapshot.index);

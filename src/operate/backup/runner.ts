@@ -5,9 +5,19 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { TargetCluster } from '../target-cluster.ts';
-import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
+import {
+  type BackupListing,
+  type BackupSnapshotFile,
+  buildRestoreChain,
+  getLastBackupIndex,
+  listBackup,
+  requireBackupOrEmpty,
+} from './directory.ts';
 import type { BackupReporter } from './events.ts';
+import { requireBackupMachine, requireClusterMachine } from './identity.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './maintenance.ts';
 import { Retention } from './retention.ts';
 import { BackupSource } from './source.ts';
@@ -32,6 +42,8 @@ export interface BackupOptions {
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
+  /** The code with which entries are replayed as a test. The key-value store needs none. */
+  readonly machine?: MachineType | undefined;
   readonly stopSignal: AbortSignal;
   readonly report: BackupReporter;
 }
@@ -39,17 +51,23 @@ export interface BackupOptions {
 /**
  * Saves a snapshot of a cluster and then every committed entry, until `stopSignal` is aborted. Retries during
  * outages. Before it returns, checks that the latest state can be restored. Throws `no-leader` if no node responds at
- * the start, `damaged`, and the errors of `BackupWriter`.
+ * the start, `damaged`, `configuration` for a wrong machine, and the errors of `BackupWriter`.
  */
 export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
-  const { dir, keepMs, isOnce, report } = options;
+  const { dir, keepMs, isOnce, machine, report } = options;
   const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
   // `isOnce` needs the leader's commit index. Otherwise the status of any responding node will do.
-  const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
+  const {
+    clusterId,
+    commitIndex,
+    machine: clusterMachine,
+  } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
+  if (machine !== undefined) requireClusterMachine(clusterMachine, machine);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);
   });
   await requireBackupOrEmpty(dir);
+  await requireBackupMachine(clusterMachine, dir);
   if (keepMs !== undefined) report({ type: 'keeping', keepMs });
   const source = new BackupSource({ ...targetCluster, clusterId }, view);
   try {
@@ -71,6 +89,8 @@ class BackupRunner {
   #state: 'starting' | 'following' | 'waiting' = 'starting';
   #fetchQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
+  /** Set once the machine has proved to lack a command. The backup goes on saving entries, and fails at its end. */
+  #outdatedMachineError: WrongMachineError | undefined;
   /** -Infinity if the last fetch failed. */
   #lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
   #lastSuccessAtMs = performance.now();
@@ -103,6 +123,7 @@ class BackupRunner {
   async finish(): Promise<void> {
     await this.#ensureRestorable({ testsRestore: true });
     this.#options.report({ type: 'stopped', index: this.#writer.lastSavedIndex });
+    if (this.#outdatedMachineError !== undefined) throw this.#outdatedMachineError;
   }
 
   async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
@@ -193,7 +214,9 @@ class BackupRunner {
 
   async #prune(): Promise<void> {
     this.#hasPruned = true;
-    await this.#retention?.prune({ clusterNowMs: await this.#source.readEarliestClockMs(), localNowMs: Date.now() });
+    await this.#retention
+      ?.prune({ clusterNowMs: await this.#source.readEarliestClockMs(), localNowMs: Date.now() }, this.#options.machine)
+      .catch((error: unknown) => this.#noteOutdatedMachine(error));
     await deleteLeftovers(this.#options.dir, Date.now());
   }
 
@@ -229,6 +252,25 @@ class BackupRunner {
     if (newestSnapshot === undefined) return `${backup.dir} has no snapshot.`;
     const { last } = buildRestoreChain(newestSnapshot, backup);
     if (last < Math.max(savedIndex, getLastBackupIndex(backup))) return `The file with entry ${last + 1} is missing.`;
-    return testsRestore ? (await findRestoreProblem(backup, newestSnapshot, last))?.message : undefined;
+    return testsRestore ? await this.#testRestore(backup, newestSnapshot, last) : undefined;
+  }
+
+  async #testRestore(backup: BackupListing, snapshot: BackupSnapshotFile, index: number): Promise<string | undefined> {
+    const { machine, report } = this.#options;
+    const problem = await findRestoreProblem(backup, snapshot, index, machine, ({ missingMachineError }) => {
+      if (missingMachineError !== undefined)
+        report({
+          type: 'not-replayed',
+          reason: `${missingMachineError.message} The last is at index ${snapshot.index}.`,
+        });
+    }).catch((error: unknown) => this.#noteOutdatedMachine(error));
+    return problem?.message;
+  }
+
+  /** A `catch` handler. An upgrade of the nodes must not stop a backup that still has the earlier version. */
+  #noteOutdatedMachine(error: unknown): undefined {
+    if (!(error instanceof WrongMachineError)) throw error;
+    if (this.#outdatedMachineError === undefined) this.#options.report({ type: 'not-replayed', reason: error.message });
+    this.#outdatedMachineError = error;
   }
 }

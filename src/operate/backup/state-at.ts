@@ -5,6 +5,7 @@ import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type BackupListing,
@@ -31,21 +32,31 @@ import { BackupReplay } from './replay.ts';
  * Returns the state after entry `index`. If a file is damaged, falls back to an older snapshot, or to other files
  * with the same entries. Throws `compacted` if the backup does not cover the index, or `damaged`.
  */
-export function restoreStateAt(backup: BackupListing, index: number): Promise<Snapshot> {
-  return replayTo(backup, index, (replay) => replay.toSnapshot());
+export function restoreStateAt(backup: BackupListing, index: number, machine?: MachineType): Promise<Snapshot> {
+  return replayTo(backup, index, machine, (replay) => replay.toSnapshot());
 }
 
-/** Test-restores the state after entry `index` from `baseSnapshot`. Returns the error, if any. */
+/**
+ * Test-restores the state after entry `index` from `baseSnapshot`. Returns the error, if any. Calls `onReplayed` once
+ * the entries are applied.
+ */
 export function findRestoreProblem(
   backup: BackupListing,
   baseSnapshot: BackupSnapshotFile,
   index: number,
+  machine: MachineType | undefined,
+  onReplayed: (replay: BackupReplay) => undefined = () => undefined,
 ): Promise<RaftError | undefined> {
-  return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, () => undefined).catch(returnIfDamagedOrMissing);
+  return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, machine, onReplayed).catch(returnIfDamagedOrMissing);
 }
 
 /** Replays up to `index` and calls `getResult`. If a file is damaged, tries again without that file. */
-async function replayTo<T>(backup: BackupListing, index: number, getResult: (replay: BackupReplay) => T): Promise<T> {
+async function replayTo<T>(
+  backup: BackupListing,
+  index: number,
+  machine: MachineType | undefined,
+  getResult: (replay: BackupReplay) => T,
+): Promise<T> {
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
     const baseSnapshot = remainingBackup.snapshots.findLast((snapshot) => snapshot.index <= index);
@@ -54,7 +65,7 @@ async function replayTo<T>(backup: BackupListing, index: number, getResult: (rep
       throw firstDamageError ?? createNotInBackupError(backup, `after index ${index}`);
     let currentFile: object = chain.snapshot;
     try {
-      const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot));
+      const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot), machine);
       for (const file of chain.entriesFiles) {
         if (replay.info.index === index) break;
         currentFile = file;
@@ -78,8 +89,9 @@ async function replayTo<T>(backup: BackupListing, index: number, getResult: (rep
  */
 async function replayToNextHash(replay: BackupReplay, { entriesFiles }: RestoreChain): Promise<void> {
   for (const file of entriesFiles.filter(({ last }) => last > replay.info.index)) {
-    const batch = replay.isHashVerified ? undefined : await readEntriesFile(file).catch(returnIfDamaged);
-    if (batch === undefined || batch instanceof RaftError) return;
+    if (replay.isHashVerified || replay.stateHash === undefined) return;
+    const batch = await readEntriesFile(file).catch(returnIfDamaged);
+    if (batch instanceof RaftError) return;
     replay.apply(file, batch);
   }
 }

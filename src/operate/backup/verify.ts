@@ -1,4 +1,5 @@
 import type { RaftError } from '../../lib/errors.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
 import { type BackupContents, type RestorePoint, toRestorePoint } from './contents.ts';
 import {
   type BackupListing,
@@ -11,12 +12,13 @@ import {
 import { createDamagedFileError, readBackupSnapshot, readEntriesFile, returnIfDamagedOrMissing } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 import { BackupReplay } from './replay.ts';
+import { getSnapshotOwner } from './snapshot-machine.ts';
 
 /** The output of `raft backup verify --json`. `ranges` contains only what could be replayed. */
 export interface BackupVerifyResult extends BackupContents {
   readonly ok: boolean;
   readonly problems: readonly string[];
-  /** How many times the replayed state matched a node's state hash. 0 unless it is a key-value store. */
+  /** How many times the replayed state matched a node's state hash. 0 if the code of the machine is missing. */
   readonly hashes: number;
 }
 
@@ -30,12 +32,14 @@ type ProgressCallback = (doneBytes: number, totalBytes: number) => void;
 export function verifyBackup(
   backup: BackupListing,
   onProgress: ProgressCallback = () => {},
+  machine?: MachineType,
 ): Promise<BackupVerifyResult> {
-  return new BackupVerifier(backup).run(onProgress);
+  return new BackupVerifier(backup, machine).run(onProgress);
 }
 
 class BackupVerifier {
   readonly #backup: BackupListing;
+  readonly #machine: MachineType | undefined;
   /** Snapshots that the replay has not reached yet. */
   readonly #pendingSnapshots: BackupSnapshotFile[];
   readonly #unusableFiles = new Set<object>();
@@ -44,10 +48,12 @@ class BackupVerifier {
   /** The replay in progress. Undefined after a state mismatch, until the next snapshot. */
   #replay: BackupReplay | undefined;
   #clusterId: string | null = null;
+  #owner: string | null = null;
   #matchedHashCount = 0;
   #missingFileError: RaftError | undefined;
 
-  constructor(backup: BackupListing) {
+  constructor(backup: BackupListing, machine: MachineType | undefined) {
+    this.#machine = machine;
     this.#backup = backup;
     this.#pendingSnapshots = [...backup.snapshots];
   }
@@ -73,6 +79,8 @@ class BackupVerifier {
     return {
       dir,
       clusterId: this.#clusterId,
+      machine: this.#owner,
+      needsMachine: this.#machine === undefined && this.#owner !== null && this.#owner !== 'kv',
       ranges: this.#ranges,
       lastIndex,
       snapshots: snapshots.filter(isUsable).map(({ index }) => index),
@@ -117,13 +125,16 @@ class BackupVerifier {
   }
 
   async #checkSnapshot(file: BackupSnapshotFile): Promise<void> {
-    const snapshotState = new BackupReplay(await readBackupSnapshot(file));
-    const { clusterId, index, timeMs } = snapshotState.info;
+    const snapshot = await readBackupSnapshot(file);
+    const { clusterId, index, timeMs } = snapshot.info;
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId) throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
+    this.#owner ??= getSnapshotOwner(snapshot);
+    const snapshotState = new BackupReplay(snapshot, this.#machine);
     const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
-    if (replayedState?.stateHash !== undefined) {
-      if (snapshotState.stateHash !== replayedState.stateHash) {
+    const replayedHash = replayedState?.computeFullHash();
+    if (replayedState !== undefined && replayedHash !== undefined) {
+      if (snapshotState.computeFullHash() !== replayedHash) {
         // Unless a node's hash has confirmed the replayed state, it may be the wrong one of the two.
         if (!replayedState.isHashVerified) this.#replay = undefined;
         throw createDamagedFileError(file, 'has another state than the entries before it lead to');
