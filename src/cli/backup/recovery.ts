@@ -12,20 +12,25 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
+import { loadMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
+import { formatMachineArgument } from './machine-argument.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
   /** The local cluster that the survivors belong to, if any. */
   readonly cluster: Cluster | undefined;
+  /** The value of `--machine`, for the suggested commands. */
+  readonly machine: string | undefined;
 }
 
 /** Plans a recovery from the named nodes or data directories, or else from all local nodes that have data. */
 export async function loadRecoveryPlan(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
+  machine?: string,
 ): Promise<LoadedRecoveryPlan> {
   const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   if (namesOrPaths.length === 0 && cluster === undefined)
@@ -40,9 +45,9 @@ export async function loadRecoveryPlan(
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
-  const plan = await planRecovery(directories);
+  const plan = await planRecovery(directories, machine === undefined ? undefined : (await loadMachine(machine)).name);
   const isLocalCluster = namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
-  return { plan, cluster: isLocalCluster ? cluster : undefined };
+  return { plan, cluster: isLocalCluster ? cluster : undefined, machine };
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */
@@ -66,7 +71,7 @@ export function toRecoveryPlanJson(plan: RecoveryPlan): object {
   };
 }
 
-export function renderRecoveryPlan(plan: RecoveryPlan): string {
+export function renderRecoveryPlan(plan: RecoveryPlan, machine?: string): string {
   const { survivors, voting, isMajority: canElectLeader, repairable, differences } = plan;
   const table = renderTable(
     [
@@ -90,14 +95,14 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
       ? [
           `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
-      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan)];
+      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan, machine)];
   const hasComparedLogs = differences.logs.length > 1;
   return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }
 
 /** Returns the commands that execute the plan: none if no recovery is needed, or if no intact log is left. */
 export function suggestRecoveryCommands(
-  { plan, cluster }: LoadedRecoveryPlan,
+  { plan, cluster, machine }: LoadedRecoveryPlan,
   survivorArgs: readonly string[],
 ): readonly string[] {
   const { survivors, voting, isMajority: canElectLeader, repairable } = plan;
@@ -105,7 +110,10 @@ export function suggestRecoveryCommands(
   if (canElectLeader || bestSurvivor.damage !== undefined) return [];
   const stopCommands = cluster === undefined ? [] : ['raft cluster down'];
   if (repairable.length === 0)
-    return [...stopCommands, `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
+    return [
+      ...stopCommands,
+      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}${formatMachineArgument(machine, undefined)}`,
+    ];
   const repairs = repairable.map(
     ({ directory }) =>
       `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(bestSurvivor.directory)} --apply`,
@@ -120,18 +128,17 @@ export function suggestRecoveryCommands(
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */
-export function suggestSalvageCommands({
-  directory,
-  location,
-  snapshotPath,
-  readableThrough,
-}: Survivor): readonly string[] {
+export function suggestSalvageCommands(
+  { directory, location, snapshotPath, readableThrough, machine: owner }: Survivor,
+  machine?: string,
+): readonly string[] {
   if (readableThrough === 0n) return [];
+  const machineArgument = formatMachineArgument(machine, owner);
   // No `location` means that the directory has no log to replay.
   return location === undefined && snapshotPath !== undefined
     ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
     : [
-        `raft log state ${quoteShellArg(directory)} --at ${readableThrough} --json   # the keys and values before the damage`,
+        `raft log state ${quoteShellArg(directory)} --at ${readableThrough} --json${machineArgument}   # the ${machineArgument === '' ? 'keys and values' : 'state'} before the damage`,
       ];
 }
 
@@ -157,14 +164,14 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
 }
 
 /** Describes which writes a recovery keeps and loses. No acknowledged entry up to `safeThrough` is missing. */
-function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
+function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
       `${name} has the best log, but it is damaged and cannot start a new cluster. Use a backup (raft snapshot restore).`,
-      ...suggestSalvageCommands(best).map((command) => `  ${command}`),
+      ...suggestSalvageCommands(best, machine).map((command) => `  ${command}`),
     ];
   return [
     plan.differences.conflicts > 0

@@ -4,13 +4,16 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { formatMachineArgument } from '../../cli/backup/machine-argument.ts';
 import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
+import { suggestJoinCommand, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
@@ -40,12 +43,13 @@ refused.`;
     force: Flags.boolean({
       description: 'Continue even if the surviving nodes are a majority, or committed entries would be lost.',
     }),
+    machine: createMachineFlag('The file of your own state machine, for the commands that are printed.'),
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverApply);
-    const { plan, cluster: localCluster } = await loadRecoveryPlan(argv.map(String), flags.dir);
+    const { plan, cluster: localCluster } = await loadRecoveryPlan(argv.map(String), flags.dir, flags.machine);
     if (plan.isMajority && !flags.force)
       throw new RaftError(
         'answered-no',
@@ -66,7 +70,7 @@ refused.`;
         `The log of ${bestSurvivor.name} is damaged: ${bestSurvivor.damage}. Nothing was changed.`,
         {
           suggestions: [
-            ...suggestSalvageCommands(bestSurvivor),
+            ...suggestSalvageCommands(bestSurvivor, flags.machine),
             'raft snapshot restore --help   # starts a new cluster from a backup',
           ],
         },
@@ -81,6 +85,12 @@ refused.`;
     const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
     const clusterId = isRetry ? localCluster.clusterId : randomUUID();
     const survivorUrl = getSurvivorUrl(bestSurvivor);
+    // This throws if the settings are damaged, so it comes before any change.
+    const hasSettings = (await readStartupSettings(bestSurvivor.directory)) !== undefined;
+    const nextSteps =
+      localCluster === undefined
+        ? suggestNextSteps(bestSurvivor, survivorUrl, hasSettings, flags.machine)
+        : ['Next: raft cluster start'];
     if (localCluster !== undefined) await resetOtherNodes(localCluster, bestSurvivor, clusterId);
     const oldDataDir = await recoverNode(bestSurvivor, survivorUrl, clusterId);
     this.printResult(
@@ -88,9 +98,7 @@ refused.`;
       () =>
         [
           `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...suggestNextSteps(bestSurvivor, survivorUrl, localCluster).map((line) =>
-            this.rewriteSuggestedCommands(line),
-          ),
+          ...nextSteps.map((line) => this.rewriteSuggestedCommands(line)),
         ].join('\n'),
     );
   }
@@ -141,14 +149,18 @@ function getSurvivorUrl({ identity, configuration }: Survivor): string {
 }
 
 function suggestNextSteps(
-  { directory: dataDir }: Survivor,
+  { directory: dataDir, identity: { id }, machine: owner }: Survivor,
   url: string,
-  localCluster: Cluster | undefined,
+  hasSettings: boolean,
+  machine: string | undefined,
 ): readonly string[] {
-  if (localCluster !== undefined) return ['Next: raft cluster start'];
+  const machineArgument = formatMachineArgument(machine, owner);
+  const startCommand = hasSettings
+    ? `raft node run --data-dir ${quoteShellArg(dataDir)}`
+    : suggestStartCommand({ id, url, dataDir });
   return [
-    `Start it as before: raft node run --data-dir ${quoteShellArg(dataDir)}`,
-    `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}`,
-    `If its disk is empty: ${suggestJoinCommand(url)}`,
+    `Start it as before: ${startCommand}${machineArgument}`,
+    `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
+    `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
   ];
 }

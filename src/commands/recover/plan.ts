@@ -7,6 +7,7 @@ import {
 } from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 
 export class RecoverPlan extends BaseCommand {
   static override summary = 'Show what survives the loss of a majority, and which node to start from.';
@@ -29,17 +30,20 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
     }),
   };
 
-  static override flags = dirFlags;
+  static override flags = {
+    machine: createMachineFlag('The file of your own state machine, for the commands that are printed.'),
+    ...dirFlags,
+  };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverPlan);
     const nodesOrDirs = argv.map(String);
-    const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir);
+    const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir, flags.machine);
     const { plan } = loadedPlan;
     const nextCommands = suggestRecoveryCommands(loadedPlan, nodesOrDirs);
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
-        renderRecoveryPlan(plan),
+        renderRecoveryPlan(plan, flags.machine),
         ...(nextCommands.length > 0
           ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)]
           : []),

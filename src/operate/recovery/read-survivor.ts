@@ -6,8 +6,10 @@ import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
 import {
   findHalfInstalledSnapshot,
   listSnapshotFiles,
+  loadSnapshot,
   verifySnapshotFile,
 } from '../../inspect/source/snapshot-file.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -16,10 +18,13 @@ import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
 import { type Decoded, decodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
+import { parseEnablement } from '../../raft/defined/protocol.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
-import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
+import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { getSnapshotOwner } from '../backup/snapshot-machine.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
@@ -27,6 +32,8 @@ export interface Survivor {
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
+  /** The name of the node's state machine; undefined if neither its settings nor its data tell. */
+  readonly machine: string | undefined;
   /** The log's files. Undefined if the node has no log, or was installing a snapshot that replaces the log. */
   readonly location: LogLocation | undefined;
   /** The path of the newest intact snapshot, if it contains entries that the log lacks. */
@@ -87,6 +94,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     name,
     directory,
     identity,
+    machine: await findMachineName(directory, path, location),
     location,
     ...logContent,
     configuration: logContent.configurations.at(-1)?.configuration,
@@ -100,6 +108,24 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     },
     ...(await readPeersAndOutdatedMarker(directory, identity)),
   };
+}
+
+async function findMachineName(
+  directory: string,
+  snapshotPath: string | undefined,
+  location: LogLocation | undefined,
+): Promise<string | undefined> {
+  const settings = await readStartupSettings(directory).catch(() => undefined);
+  if (settings !== undefined) return settings.machine;
+  const snapshot = snapshotPath === undefined ? undefined : await loadSnapshot(snapshotPath);
+  if (snapshot !== undefined) return getSnapshotOwner(snapshot);
+  // The first command in the log of a defined machine enables its commands.
+  for await (const { item } of location === undefined ? [] : readLog(location)) {
+    const payload = item.type === 'problem' ? undefined : decodePayload(item.frame.command);
+    if (payload?.kind === 'session') break;
+    if (payload?.kind === 'command') return parseEnablement(decodeUtf8(payload.command))?.machineName;
+  }
+  return undefined;
 }
 
 async function readPeersAndOutdatedMarker(

@@ -1,9 +1,12 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { toHostPort } from '../../client/addresses.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
+import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
+import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
+import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 
@@ -18,7 +21,7 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   await rm(stagingDir, { recursive: true, force: true });
   await makeDirectories(stagingDir);
   await bootstrapFromSurvivor({ survivor, targetDir: stagingDir, url, clusterId });
-  const startupSettings = await readStartupSettings(directory);
+  const startupSettings = (await readStartupSettings(directory)) ?? buildMachineSettings(survivor, url);
   const oldDataDir = await moveDataAside(directory, identity.id, {
     startup: startupSettings && { ...startupSettings, join: undefined },
   });
@@ -28,4 +31,11 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   await rename(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
   await rm(stagingDir, { recursive: true });
   return oldDataDir;
+}
+
+/** Replaces lost settings of a defined machine. Without a snapshot, only they keep the key-value store off its log. */
+function buildMachineSettings({ identity: { id, name }, machine }: Survivor, url: string): StartupSettings | undefined {
+  if (machine === undefined || !isDefinedName(machine)) return undefined;
+  const { electionTimeoutMsMin: electionTimeoutMs, heartbeatMs } = DEFAULT_TIMING;
+  return { id, name, machine, listen: toHostPort(url), electionTimeoutMs, heartbeatMs };
 }

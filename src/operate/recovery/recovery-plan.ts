@@ -4,6 +4,7 @@
 import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
+import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
 
@@ -32,10 +33,12 @@ export interface RecoveryPlan {
  * Compares data directories and finds the best one. It prefers, in this order: an intact log, one with all entries
  * known to be committed, and, as in an election (§5.4.1), the highest last term and last index.
  *
- * Throws `no-such-file`, `damaged`, or `configuration` if the directories belong to different clusters.
+ * Throws `no-such-file`, `damaged`, or `configuration` if the directories belong to different clusters, or
+ * are not of the machine `machineName`.
  */
 export async function planRecovery(
   directories: readonly { readonly name: string; readonly directory: string }[],
+  machineName?: string,
 ): Promise<RecoveryPlan> {
   const survivors: Survivor[] = [];
   for (const { name, directory } of directories) survivors.push(await readSurvivor(name, directory));
@@ -44,6 +47,7 @@ export async function planRecovery(
     throw new RaftError('no-such-file', 'No node has any data left.', {
       suggestions: ['raft snapshot restore --help   # starts a new cluster from a backup'],
     });
+  requireOneMachine(survivors, machineName);
   const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
   if (fromOtherCluster !== undefined)
     throw new RaftError('configuration', `${fromOtherCluster.name} and ${first.name} belong to different clusters.`);
@@ -73,6 +77,20 @@ export async function planRecovery(
     strayed,
     differences,
   };
+}
+
+/** Clusters with the same initial members have the same id, also if they run different machines. */
+function requireOneMachine(survivors: readonly Survivor[], givenName: string | undefined): void {
+  const known = survivors.flatMap(({ name, machine }) => (machine === undefined ? [] : { name, machine }));
+  const expected =
+    givenName === undefined
+      ? known.find(({ machine }) => isDefinedName(machine))
+      : { name: '--machine', machine: givenName };
+  const other = expected && known.find(({ machine }) => !canMachinesMix(machine, expected.machine));
+  if (expected === undefined || other === undefined) return;
+  throw new WrongMachineError(
+    `${other.name} has the data of ${describeMachine(other.machine)}, but ${expected.name} is of ${describeMachine(expected.machine)}.`,
+  );
 }
 
 /** Whether trusted logs have conflicting committed entries, so that any choice loses acknowledged writes. */
