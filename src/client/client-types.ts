@@ -48,10 +48,12 @@ export interface RequestCallOptions extends CallOptions {
   readonly machine?: string;
 }
 
-export interface QueryOptions extends RequestCallOptions {
+export interface ReadOptions extends CallOptions {
   /** Default: `linearizable`. Stale reads go to the first server in the list that answers. */
   readonly consistency?: Consistency;
 }
+
+export interface QueryOptions extends ReadOptions, RequestCallOptions {}
 
 export interface Leader {
   readonly id: string;
@@ -62,6 +64,18 @@ export interface Leader {
 
 /** A client for a cluster. It finds the leader, and retries on another server when that is safe. */
 export interface RaftClient extends Coordination {
+  /** Reads a key of the key-value store; undefined if it does not exist. Errors: `usage`, and those of `query`. */
+  get(key: string, options?: ReadOptions): Promise<string | undefined>;
+  /** Writes a key, and resolves with the index of the log entry. Errors: `usage`, and those of `command`. */
+  put(key: string, value: string, options?: CallOptions): Promise<{ readonly index: number }>;
+  /** Deletes a key, and resolves with whether it existed. Errors: `usage`, and those of `command`. */
+  delete(key: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Reads all keys that start with `prefix`, in key order. A long list takes several pages, and the options apply to
+   * each. A page shows one instant, but the list does not: it may have only a part of a concurrent transaction. A key
+   * that does not change during the call is always included. Errors: those of `get`.
+   */
+  list(prefix?: string, options?: ReadOptions): Promise<Map<string, string>>;
   /**
    * Sends a command to the cluster and resolves with the response of the state machine. Text is sent as UTF-8. The
    * client retries until it has a response or the timeout expires. Its session ensures that the command is applied at

@@ -2,8 +2,9 @@
 // retries each call until its deadline.
 
 import { hostname } from 'node:os';
+import { inspect } from 'node:util';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
-import { createNotUpgradedError, type RaftError } from '../lib/errors.ts';
+import { createNotUpgradedError, createUsageError, type RaftError } from '../lib/errors.ts';
 import {
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
@@ -30,12 +31,13 @@ import type {
   UpgradeResult,
 } from '../raft/service.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
-import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
+import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
 import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import { isOutage, type KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
+import { listKvItems } from './kv-list.ts';
 import { parseKvResponse } from './kv-response.ts';
 import {
   parseIndexResponse,
@@ -157,6 +159,26 @@ class HttpClient extends Coordinator implements RaftClient {
 
   get machineName(): string | undefined {
     return this.#machineName;
+  }
+
+  async get(key: string, options?: ReadOptions): Promise<string | undefined> {
+    const response = await this.send('get', requireStrings({ key }), options);
+    return response.found ? response.value : undefined;
+  }
+
+  async put(key: string, value: string, options?: CallOptions): Promise<{ readonly index: number }> {
+    return { index: (await this.send('put', requireStrings({ key, value }), options)).index };
+  }
+
+  async delete(key: string, options?: CallOptions): Promise<boolean> {
+    return (await this.send('delete', requireStrings({ key }), options)).found;
+  }
+
+  async list(prefix = '', options?: ReadOptions): Promise<Map<string, string>> {
+    const values = new Map<string, string>();
+    for await (const { key, value } of listKvItems(this, { ...options, ...requireStrings({ prefix }), machine: 'kv' }))
+      values.set(key, value);
+    return values;
   }
 
   async command(bytesOrText: Uint8Array | string, options: KvCallOptions = {}): Promise<CommandResult> {
@@ -450,6 +472,12 @@ class HttpClient extends Coordinator implements RaftClient {
     ]);
     return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
   }
+}
+
+function requireStrings<Fields extends object>(fields: Fields): Fields {
+  for (const [name, value] of Object.entries(fields))
+    if (typeof value !== 'string') throw createUsageError(`The ${name} must be a string, not ${inspect(value)}.`);
+  return fields;
 }
 
 /** Prefers a name to `UNNAMED_MACHINE`, which the other nodes of a cluster may report during an upgrade. */

@@ -1,7 +1,6 @@
 import { LIST_ITEMS_MAX } from '../lib/limits.ts';
 import { getField } from '../net/http/json.ts';
-import type { Consistency } from '../raft/service.ts';
-import type { RaftClient } from './client-types.ts';
+import type { QueryOptions, RaftClient } from './client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from './kv-response.ts';
 
 export interface KvListItem {
@@ -13,10 +12,9 @@ export interface KvListItem {
   readonly lease?: number;
 }
 
-export interface ListOptions {
+export interface ListOptions extends QueryOptions {
   readonly prefix: string;
   readonly limit?: number | undefined;
-  readonly consistency?: Consistency;
 }
 
 /** Yields the items whose keys start with `prefix`, in key order, fetching one page at a time. */

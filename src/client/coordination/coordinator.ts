@@ -48,7 +48,7 @@ export abstract class Coordinator implements Coordination {
   readonly #defaultOwner: string;
 
   constructor(clock: Clock, defaultOwner: string) {
-    this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.#send(op, fields, options) };
+    this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.send(op, fields, options) };
     this.#leaseKeeper = new LeaseKeeper(this.#connection);
     this.#defaultOwner = defaultOwner;
     // Every waiting request adds a listener to this signal, so lift the limit.
@@ -72,14 +72,14 @@ export abstract class Coordinator implements Coordination {
     if (lease !== undefined && (await this.#leaseKeeper.isLeaseGone(lease, options)))
       throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
-    const response = await this.#send('txn', { ...transaction, conditions }, options);
+    const response = await this.send('txn', { ...transaction, conditions }, options);
     if (response.applied) return { applied: true, index: response.index };
     return { applied: false, failed: response.failed.flatMap((position) => transaction.conditions?.[position] ?? []) };
   }
 
   async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
     const getAgeMs = startStopwatch(this.#connection.clock);
-    const { lease: id } = await this.#send('grant', { ttlMs });
+    const { lease: id } = await this.send('grant', { ttlMs });
     return await this.#leaseKeeper.keepAlive({ id, ttlMs, getAgeMs });
   }
 
@@ -111,7 +111,7 @@ export abstract class Coordinator implements Coordination {
   async locks(prefix = ''): Promise<readonly LockState[]> {
     const allLocks: LockState[] = [];
     for (;;) {
-      const { locks, more: hasMore } = await this.#send('locks', { prefix, after: allLocks.at(-1)?.name });
+      const { locks, more: hasMore } = await this.send('locks', { prefix, after: allLocks.at(-1)?.name });
       allLocks.push(...locks);
       if (!hasMore) return allLocks;
     }
@@ -152,7 +152,7 @@ export abstract class Coordinator implements Coordination {
     }
   }
 
-  async #send<Op extends KvRequest['op']>(
+  protected async send<Op extends KvRequest['op']>(
     op: Op,
     fields: object,
     callOptions?: KvCallOptions,

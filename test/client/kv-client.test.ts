@@ -1,0 +1,68 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createClient, type RaftClient, type RaftNode, startNode } from '../../src/index.ts';
+import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
+import { queue } from '../support/queue-machine.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+let node: RaftNode;
+let client: RaftClient;
+let dataDir: string;
+
+beforeAll(async () => {
+  dataDir = mkdtempSync(join(tmpdir(), 'raft-test-'));
+  node = await startNode({ dataDir, listen: '127.0.0.1:0' });
+  client = createClient({ servers: node.url, timeoutMs: 60_000 });
+});
+
+afterAll(async () => {
+  client.close();
+  await node.stop();
+  rmSync(dataDir, { recursive: true, force: true });
+});
+
+describe('the key-value methods of a client', () => {
+  it('put, get and delete a key', async () => {
+    expect(await client.get('a key')).toBeUndefined();
+    const first = await client.put('a key', 'two\nlines');
+    expect(await client.get('a key')).toBe('two\nlines');
+    expect(await client.put('a key', '')).toEqual({ index: first.index + 1 });
+    expect(await client.get('a key', { consistency: 'stale' })).toBe('');
+    expect([await client.delete('a key'), await client.delete('a key')]).toEqual([true, false]);
+  });
+
+  it('list all pages in key order', async () => {
+    const keys = Array.from({ length: LIST_ITEMS_MAX + 1 }, (_, i) => `list/${i}`);
+    await client.put('other', 'x');
+    for await (const _ of client.commands(keys.map((key) => `put ${key} ${key}!`)));
+    expect([...(await client.list('list/'))]).toEqual(keys.toSorted().map((key) => [key, `${key}!`]));
+    expect((await client.list(undefined, { consistency: 'stale' })).get('other')).toBe('x');
+  });
+
+  it('refuse what is not a string', async () => {
+    const five = JSON.parse('5');
+    for (const call of [
+      client.put('n', five),
+      client.put(five, 'v'),
+      client.get(five),
+      client.delete(five),
+      client.list(five),
+    ].map((each) => each.catch((error: unknown) => error)))
+      expect(await call).toMatchObject({ code: 'usage', message: expect.stringContaining('must be a string, not 5') });
+    expect(await client.get('n')).toBeUndefined();
+  });
+
+  it('send nothing to another machine', async () => {
+    await using other = await startNode({ machine: queue, dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+    const { client } = other;
+    for (const call of [
+      () => client.put('k', 'v'),
+      () => client.get('k'),
+      () => client.delete('k'),
+      () => client.list(),
+    ])
+      await expect(call()).rejects.toThrow(/runs .*queue.*, not .*key-value.*Nothing was sent/);
+  });
+});
