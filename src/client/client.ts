@@ -13,6 +13,7 @@ import {
   SESSION_ATTEMPT_TIMEOUT_MS,
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
+import { readTimeoutMs } from '../lib/number-option.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
@@ -21,6 +22,7 @@ import { encodeKvRequest } from '../raft/kv/protocol.ts';
 import { canMachinesMix, describeMachine, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import { LEASE_LEVEL } from '../raft/model/level.ts';
+import { readMembershipRequest, readNodeId, readReservationRequest } from '../raft/request-numbers.ts';
 import type {
   CommandResult,
   MembershipRequest,
@@ -152,9 +154,10 @@ class HttpClient extends Coordinator implements RaftClient {
       options.credentials,
       this.#agents.expectedCluster,
     );
-    this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
-    this.#statusTimeoutMs = options.serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
-    this.#commandAttemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
+    this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
+    const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
+    this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
+    this.#commandAttemptTimeoutMs = serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
 
   get machineName(): string | undefined {
@@ -202,7 +205,7 @@ class HttpClient extends Coordinator implements RaftClient {
     const query = toBytes(bytesOrText);
     // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
     const { consistency = 'linearizable', delayMs = 0 } = options;
-    const deadline = new Deadline((options.timeoutMs ?? this.#timeoutMs) + delayMs, options.signal);
+    const deadline = this.#createDeadline(options, delayMs);
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
       const server =
         consistency === 'stale'
@@ -246,7 +249,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   async changeConfiguration(change: MembershipRequest, options: CallOptions = {}): Promise<MembershipResult> {
     const optionsWithTimeout = { timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS, ...options };
-    const json = toMembershipJson(change);
+    const json = toMembershipJson(readMembershipRequest(change));
     const result = await this.#sendAdminRequest(
       'change',
       PATHS.configuration,
@@ -261,7 +264,8 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async transferLeadership(target: NodeId | null, options: CallOptions = {}): Promise<TransferResult> {
-    return this.#sendAdminRequest('transfer', PATHS.transfer, { target }, options, parseTransferResponse);
+    const json = { target: target === null ? null : readNodeId(target) };
+    return this.#sendAdminRequest('transfer', PATHS.transfer, json, options, parseTransferResponse);
   }
 
   async finishUpgrade(options: CallOptions = {}): Promise<UpgradeResult> {
@@ -269,7 +273,8 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async reserveStop(request: ReservationRequest, options: CallOptions = {}): Promise<ReservationResult> {
-    return this.#sendAdminRequest('change', PATHS.reserve, request, options, parseReservationResponse);
+    const json = readReservationRequest(request);
+    return this.#sendAdminRequest('change', PATHS.reserve, json, options, parseReservationResponse);
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchEvent> {
@@ -398,8 +403,8 @@ class HttpClient extends Coordinator implements RaftClient {
     this.#highestAppliedIndex = undefined;
   }
 
-  #createDeadline(options: CallOptions): Deadline {
-    return new Deadline(options.timeoutMs ?? this.#timeoutMs, options.signal);
+  #createDeadline(options: CallOptions, delayMs = 0): Deadline {
+    return new Deadline((readTimeoutMs('timeoutMs', options.timeoutMs) ?? this.#timeoutMs) + delayMs, options.signal);
   }
 
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */

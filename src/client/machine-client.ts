@@ -1,3 +1,4 @@
+import { readTimeoutMs } from '../lib/number-option.ts';
 import {
   assertDefinition,
   type HandlerInput,
@@ -72,8 +73,10 @@ export function createMachineCaller(
     Object.fromEntries(
       Object.keys(handlers).map((name) => [
         name,
-        async (input: unknown, options?: MachineQueryOptions) =>
-          decodeResponse(await send(encodeCall(machine, name, input), { ...Object(options), machine })),
+        async (input: unknown, options?: MachineQueryOptions) => {
+          const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
+          return decodeResponse(await send(encodeCall(machine, name, input), { ...options, timeoutMs, machine }));
+        },
       ]),
     );
   return {

@@ -2,6 +2,7 @@ import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
+import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
@@ -114,9 +115,9 @@ class ResumableWatch {
     this.#client = client;
     this.#options = options;
     this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
-    this.#timeoutMs = options.timeoutMs ?? client.timeoutMs;
-    this.#keyQueryParams = buildWatchQuery(options);
-    this.#nextIndex = options.from;
+    this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
+    this.#nextIndex = readNumber('from', options.from);
+    this.#keyQueryParams = buildWatchQuery(options, this.#nextIndex);
   }
 
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
@@ -324,7 +325,7 @@ function isWatchLine(value: unknown): value is WatchLine {
   return typeof type === 'string' && (hasIndex || !['put', 'delete', 'heartbeat'].includes(type));
 }
 
-function buildWatchQuery({ key, prefix, from }: WatchOptions): URLSearchParams {
+function buildWatchQuery({ key, prefix }: WatchOptions, from: number | undefined): URLSearchParams {
   const keyOrPrefix = key ?? prefix;
   if (keyOrPrefix === undefined || (key !== undefined && prefix !== undefined))
     throw new RaftError('usage', 'A watch needs one key or one prefix.');

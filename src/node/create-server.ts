@@ -1,13 +1,15 @@
 import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
-import { RaftError } from '../lib/errors.ts';
+import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { readTimeoutMs } from '../lib/number-option.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
 import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
-import { type LogIndex, parseNodeId } from '../raft/model/brands.ts';
+import type { LogIndex } from '../raft/model/brands.ts';
 import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
+import { readNodeId } from '../raft/request-numbers.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
@@ -47,7 +49,7 @@ const defaultStateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with
- * `httpTransport` or a `LocalHub`, and then call `start`. Errors: `usage` for an invalid id.
+ * `httpTransport` or a `LocalHub`, and then call `start`. Errors: `usage` for an invalid id or timing.
  *
  * @example
  * ```ts
@@ -58,17 +60,14 @@ const defaultStateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_
  * ```
  */
 export function createServer(options: CreateServerOptions): Server {
-  const id = parseNodeId(options.id);
-  if (id === undefined) {
-    throw new RaftError('usage', `"${options.id}" is not a valid id. Use an integer from 1 to 18446744073709551615.`);
-  }
+  const id = readNodeId(options.id);
   const { dataDir: directory, name = id, clusterId } = options;
   return createSystemServer({
     id,
     name,
     machine: toStateMachine(options.apply),
     logger: options.logger ?? NOOP_LOGGER,
-    timing: options.timing ?? DEFAULT_TIMING,
+    timing: readTiming(options.timing),
     openStore: async (members) => {
       const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
@@ -83,6 +82,14 @@ export function createServer(options: CreateServerOptions): Server {
       }
     },
   });
+}
+
+function readTiming(timing: Timing | undefined): Timing {
+  const read = (name: keyof Timing) => readTimeoutMs(name, timing?.[name]) ?? DEFAULT_TIMING[name];
+  const [heartbeatMs, minMs, maxMs] = [read('heartbeatMs'), read('electionTimeoutMsMin'), read('electionTimeoutMsMax')];
+  if (heartbeatMs < minMs && minMs <= maxMs)
+    return { heartbeatMs, electionTimeoutMsMin: minMs, electionTimeoutMsMax: maxMs };
+  throw createUsageError('The timing needs heartbeatMs < electionTimeoutMsMin <= electionTimeoutMsMax.');
 }
 
 async function refuseDefinedMachine(directory: string): Promise<void> {

@@ -1,6 +1,7 @@
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
+import { readNumber } from '../lib/number-option.ts';
 import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -38,6 +39,7 @@ export interface HttpTransportOptions {
 export async function httpTransport(server: Server, options: HttpTransportOptions): Promise<string> {
   const network = new HttpNetwork(server, {
     ...options,
+    port: readNumber('port', options.port, 65_535) ?? 0,
     logger: options.logger ?? { info: () => {}, warn: () => {} },
     // `machine` is the name that peers compare to check that they run the same state machine. A custom one has none.
     machine: null,

@@ -1,13 +1,15 @@
 import { assert } from '../lib/assert.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createSafeLogger } from '../lib/logger.ts';
+import { readInteger } from '../lib/number-option.ts';
 import { getLastTerm } from './core/log.ts';
 import { isQuorum } from './core/quorum.ts';
 import { SessionMachine } from './machine/session-machine.ts';
-import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
+import { INDEX_ZERO, type LogIndex, logIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
 import type { Network, OpenedStore } from './ports.ts';
+import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } from './request-numbers.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
@@ -86,8 +88,9 @@ export class Server implements RaftService {
         suggestions: ['To change the members of a running cluster, call changeConfiguration.'],
       });
     }
-    validateInitialMembers(this.id, members);
-    this.#initialMembers = [...members];
+    const peers = readPeers(members);
+    validateInitialMembers(this.id, peers);
+    this.#initialMembers = peers;
   }
 
   /** Sets the network, which the server closes when it stops. Call it before `start`. */
@@ -168,11 +171,14 @@ export class Server implements RaftService {
   }
 
   async changeConfiguration(request: MembershipRequest, options: RequestOptions = {}): Promise<MembershipResult> {
-    return await this.#requireRunning().requests.changeConfiguration(request, options);
+    return await this.#requireRunning().requests.changeConfiguration(readMembershipRequest(request), options);
   }
 
   async transferLeadership(target: NodeId | null, options: RequestOptions = {}): Promise<TransferResult> {
-    return await this.#requireRunning().requests.transferLeadership(target, options);
+    return await this.#requireRunning().requests.transferLeadership(
+      target === null ? null : readNodeId(target),
+      options,
+    );
   }
 
   async finishUpgrade(options: RequestOptions = {}): Promise<UpgradeResult> {
@@ -180,15 +186,19 @@ export class Server implements RaftService {
   }
 
   async readLog(from: LogIndex): Promise<LogPage> {
-    return await this.#requireRunning().readLog(from);
+    return await this.#requireRunning().readLog(logIndex(readInteger('from', from) ?? 0));
   }
 
   async reserveStop(request: ReservationRequest, options: RequestOptions = {}): Promise<ReservationResult> {
-    return await this.#requireRunning().machineService.reserveStop(request, options);
+    return await this.#requireRunning().machineService.reserveStop(readReservationRequest(request), options);
   }
 
   async watch(selector: ChangeSelector, options: OpenWatchOptions = {}): Promise<Watch> {
-    return this.#requireRunning().watches.open(selector, options);
+    const from = readInteger('from', options.from);
+    return this.#requireRunning().watches.open(
+      selector,
+      from === undefined ? options : { ...options, from: logIndex(from) },
+    );
   }
 
   /** Whether `start` has completed and the server has not stopped since. */

@@ -3,6 +3,7 @@ import { assert } from '../../lib/assert.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
+import { readInteger, readNumber } from '../../lib/number-option.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
@@ -68,16 +69,17 @@ export abstract class Coordinator implements Coordination {
   }
 
   async transaction(transaction: Transaction, options?: KvCallOptions): Promise<TransactionResult> {
-    const { lease } = transaction;
+    const [lease, ttlMs] = [readInteger('lease', transaction.lease), readInteger('ttlMs', transaction.ttlMs)];
     if (lease !== undefined && (await this.#leaseKeeper.isLeaseGone(lease, options)))
       throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
-    const response = await this.send('txn', { ...transaction, conditions }, options);
+    const response = await this.send('txn', { ...transaction, conditions, lease, ttlMs }, options);
     if (response.applied) return { applied: true, index: response.index };
     return { applied: false, failed: response.failed.flatMap((position) => transaction.conditions?.[position] ?? []) };
   }
 
-  async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
+  async lease(options: LeaseOptions = {}): Promise<Lease> {
+    const ttlMs = readInteger('ttlMs', options.ttlMs) ?? LEASE_TTL_MS;
     const getAgeMs = startStopwatch(this.#connection.clock);
     const { lease: id } = await this.send('grant', { ttlMs });
     return await this.#leaseKeeper.keepAlive({ id, ttlMs, getAgeMs });
@@ -92,7 +94,7 @@ export abstract class Coordinator implements Coordination {
       ...options,
       name,
       owner: options.owner ?? this.#defaultOwner,
-      retriesDuringOutage: (options.waitMs ?? 0) > 0,
+      retriesDuringOutage: (readNumber('waitMs', options.waitMs) ?? 0) > 0,
     };
     return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
@@ -132,11 +134,14 @@ export abstract class Coordinator implements Coordination {
     // Pass malformed conditions through: the store rejects them with a clear message.
     if (!Array.isArray(conditions)) return conditions;
     return await Promise.all(
-      conditions.map(async (condition) =>
-        condition?.lock !== undefined && (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
-          ? { ...condition, token: INVALID_TOKEN }
-          : condition,
-      ),
+      conditions
+        .map(readConditionNumbers)
+        .map(async (condition) =>
+          condition?.lock !== undefined &&
+          (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
+            ? { ...condition, token: INVALID_TOKEN }
+            : condition,
+        ),
     );
   }
 
@@ -170,6 +175,11 @@ export abstract class Coordinator implements Coordination {
       throw isUnknownOperationMessage(toRaftError(error).message) ? await this.createUpgradeNeededError() : error;
     }
   }
+}
+
+function readConditionNumbers<Given>(condition: Given): Given {
+  const name = ['index', 'token'].find((each) => each in Object(condition));
+  return name === undefined ? condition : { ...condition, [name]: readInteger(name, Object(condition)[name]) };
 }
 
 /** Writes a key with `write`, and again whenever it may be gone. Rejects only if the first write fails. */

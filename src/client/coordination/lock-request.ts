@@ -1,5 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
+import { readInteger, readNumber } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
 import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
@@ -28,12 +29,13 @@ export class LockRequest {
   #contendedLock: LockState | undefined;
 
   constructor(connection: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
-    const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
-    if (!(waitMs >= 0)) throw new RaftError('usage', `waitMs must be at least 0, not ${waitMs}.`);
+    const { signal } = options;
+    const waitMs = readNumber('waitMs', options.waitMs);
+    const [ttlMs, slots] = [readInteger('ttlMs', options.ttlMs), readInteger('slots', options.slots)];
     this.#connection = connection;
     this.#leaseKeeper = keeper;
-    this.#options = options;
-    this.#deadlineMs = connection.clock.nowMs() + waitMs;
+    this.#options = { ...options, waitMs, ttlMs, slots };
+    this.#deadlineMs = connection.clock.nowMs() + (waitMs ?? Number.POSITIVE_INFINITY);
     this.#cancelSignal = signal === undefined ? connection.closed : AbortSignal.any([connection.closed, signal]);
   }
 

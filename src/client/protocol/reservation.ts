@@ -11,7 +11,8 @@ export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const [idText, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));
   const id = typeof idText === 'string' ? parseNodeId(idText) : undefined;
   const isShared = getField(json, 'isShared') === true;
-  if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string') return { id, ttlMs, owner, isShared };
+  const isDuration = typeof ttlMs === 'number' && Number.isSafeInteger(ttlMs) && ttlMs >= 0;
+  if (id !== undefined && isDuration && typeof owner === 'string') return { id, ttlMs, owner, isShared };
   throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
 }
 

@@ -2,6 +2,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
+import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import type { Clock } from '../ports.ts';
 import type { RequestOptions } from '../service.ts';
@@ -35,7 +36,7 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
 }
 
 export function toWaitLimits(options: RequestOptions, defaultTimeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
-  return { timeoutMs: options.timeoutMs ?? defaultTimeoutMs, signal: options.signal };
+  return { timeoutMs: readTimeoutMs('timeoutMs', options.timeoutMs) ?? defaultTimeoutMs, signal: options.signal };
 }
 
 /** How often to check for requests that have timed out. A timer for each request would cost more. */

@@ -1,0 +1,27 @@
+// Reads the numeric options of the library. Plain JavaScript often passes them as text, from `process.env`.
+
+import { createUsageError } from './errors.ts';
+
+/** Node's timers fire at once if their delay is longer than this, which is almost 25 days. */
+const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** Returns a number of at least 0, or undefined if the option is absent. Errors: `usage`. */
+export function readNumber(name: string, option: unknown, integerMax?: number): number | undefined {
+  if (option === undefined || option === null) return undefined;
+  const value = typeof option === 'string' && option.trim() !== '' ? Number(option) : option;
+  if (typeof value === 'number' && value >= 0)
+    if (integerMax === undefined || (Number.isInteger(value) && value <= integerMax)) return value;
+  const expected = integerMax === undefined ? 'a number of at least 0' : `a whole number from 0 to ${integerMax}`;
+  const given = typeof option === 'number' ? option : `the ${typeof option} "${String(option)}"`;
+  throw createUsageError(`${name} must be ${expected}, not ${given}.`);
+}
+
+export function readInteger(name: string, option: unknown): number | undefined {
+  return readNumber(name, option, Number.MAX_SAFE_INTEGER);
+}
+
+/** Reads a duration, and shortens it to what a timer can wait. */
+export function readTimeoutMs(name: string, option: unknown): number | undefined {
+  const value = readNumber(name, option);
+  return value && Math.min(value, TIMER_DELAY_MS_MAX);
+}
