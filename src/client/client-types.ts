@@ -142,4 +142,5 @@ export interface RaftClient extends Coordination {
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;
   /** Closes all connections and stops all watches. Leases and locks that were not released expire. */
   close(): void;
+  [Symbol.dispose](): void;
 }

@@ -291,6 +291,10 @@ class HttpClient extends Coordinator implements RaftClient {
     this.#longPollAgents.destroy();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   protected async createUpgradeNeededError(): Promise<RaftError> {
     const servers = [...new Set([...this.#servers, ...this.#memberUrls])];
     const reports = await Promise.all(servers.map((server) => this.#fetchReport(server, this.#timeoutMs)));

@@ -132,6 +132,10 @@ export class Server implements RaftService {
     return this.#gracefulStopPromise;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
   async #tryTransferLeadership(): Promise<void> {
     try {
       await this.#runningServer?.requests.transferLeadershipIfLeader();

@@ -2,7 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createClient, type RaftClient, type RaftNode, startNode } from '../../src/index.ts';
+import {
+  createClient,
+  createServer,
+  httpTransport,
+  KvMachine,
+  type RaftClient,
+  type RaftNode,
+  startNode,
+} from '../../src/index.ts';
 import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
 import { queue } from '../support/queue-machine.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -64,5 +72,36 @@ describe('the key-value methods of a client', () => {
       () => client.list(),
     ])
       await expect(call()).rejects.toThrow(/runs .*queue.*, not .*key-value.*Nothing was sent/);
+  });
+});
+
+describe('the end of a block with `using`', () => {
+  it('releases a lease, a lock and a registration', async () => {
+    {
+      await using lease = await client.lease();
+      await using _lock = await client.lock('using/lock');
+      await using _registration = await client.register('using/registered', 'v');
+      await client.transaction({ changes: [{ op: 'put', key: 'using/leased', value: 'v' }], lease: lease.id });
+      expect([(await client.list('using/')).size, (await client.locks()).length]).toEqual([2, 1]);
+    }
+    expect([(await client.list('using/')).size, (await client.locks()).length]).toEqual([0, 0]);
+  });
+
+  it('closes a client', async () => {
+    const leaseInBlock = async () => {
+      using own = createClient({ servers: node.url });
+      return await own.lease();
+    };
+    expect((await leaseInBlock()).signal.aborted).toBe(true);
+  });
+
+  it('stops a server', async () => {
+    const server = createServer({ id: '1', dataDir: temporaryDirectory(), apply: new KvMachine() });
+    {
+      await using running = server;
+      running.setConfiguration([{ id: server.id, url: await httpTransport(running, { port: 0 }) }]);
+      await running.start();
+    }
+    expect(server.isRunning).toBe(false);
   });
 });

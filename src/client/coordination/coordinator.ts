@@ -212,14 +212,12 @@ async function keepKeyRegistered(
   const restoreLoop = (async () => {
     while (!stopSignal.aborted) await restoreKey(await waitForKeyLoss(connection, key, lease, stopSignal));
   })();
-  return {
-    index: firstWrite.index,
-    async release() {
-      releaseController.abort();
-      await restoreLoop;
-      return await lease.release();
-    },
+  const release = async () => {
+    releaseController.abort();
+    await restoreLoop;
+    return await lease.release();
   };
+  return { index: firstWrite.index, release, [Symbol.asyncDispose]: async () => void (await release()) };
 }
 
 /**

@@ -112,7 +112,8 @@ export class LeaseKeeper {
       this.#keepOrGiveUp(tracked);
       return Math.max(0, ttlMs - tracked.getAgeMs());
     };
-    return { id, ttlMs, signal, remainingMs, release: () => this.#release(tracked) };
+    const release = () => this.#release(tracked);
+    return { id, ttlMs, signal, remainingMs, release, [Symbol.asyncDispose]: async () => void (await release()) };
   }
 
   /** Waits until a queued lease acquires its lock. Returns undefined after `waitMs`, or if the lease is lost. */

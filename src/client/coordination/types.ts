@@ -56,6 +56,7 @@ export interface Lease {
   remainingMs(): number;
   /** Releases the lease. Resolves with false if the cluster did not confirm, so it will expire. Never rejects. */
   release(): Promise<boolean>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface RegisterOptions extends LeaseOptions {
@@ -68,6 +69,7 @@ export interface Registration {
   readonly index: number;
   /** Deletes the key, unless another client has overwritten it. Resolves like `Lease.release`. */
   release(): Promise<boolean>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface ElectOptions extends LeaseOptions {
