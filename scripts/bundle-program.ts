@@ -28,14 +28,14 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     outdir,
     bundle: true,
     splitting: true,
-    // src/node/version.ts looks for package.json from here.
     chunkNames: 'chunks/[name]-[hash]',
     format: 'esm',
     platform: 'node',
     target: 'node20',
-    // Dependencies that are CommonJS require Node's own modules.
+    // Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
+    // `import.meta.url`, which is undefined once an application has bundled this code as CommonJS.
     banner: {
-      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(process.execPath);",
     },
     define: { 'process.env.NODE_ENV': '"production"', 'process.env.DEV': '"false"' },
     minifySyntax: true,
