@@ -5,17 +5,9 @@
  */
 
 export { createClient } from './client/client.ts';
-export type { RaftClient } from './client/client-types.ts';
-export type {
-  ElectOptions,
-  Lease,
-  LeaseOptions,
-  Lock,
-  LockOptions,
-  RegisterOptions,
-  Registration,
-  TransactionResult,
-} from './client/coordination/types.ts';
+export type * from './client/client-types.ts';
+export type { Commands } from './client/command-batches.ts';
+export type * from './client/coordination/types.ts';
 export {
   connect,
   type MachineCaller,
@@ -23,17 +15,24 @@ export {
   type MachineClient,
   type MachineQueryOptions,
 } from './client/machine-client.ts';
-export type { WatchEvent } from './client/protocol/schema.ts';
+export type { Json, NodeStatus, WatchEvent } from './client/protocol/schema.ts';
+export type { ServerReport } from './client/survey.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
+export type { LeaderHint, RaftErrorOptions } from './lib/errors.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';
+export type { TlsOptions } from './net/http/tls-acceptor.ts';
+export type { ClientTlsOptions, CredentialsOptions, Identity } from './net/tls/credentials.ts';
 export { Credentials } from './net/tls/credentials.ts';
+export type { Caller, Role as CallerRole } from './net/tls/roles.ts';
+export type { Validity } from './net/tls/validity.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
 export type { LeaderTask } from './node/leadership.ts';
 export { LocalHub } from './node/local-hub.ts';
 export { type MachineNode, type RaftNode, startNode } from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
+export type { CoreEvent, Role } from './raft/core/effects.ts';
 export {
   type CommandContext,
   type CommandHandlers,
@@ -45,6 +44,7 @@ export {
   type SchemaResult,
 } from './raft/defined/definition.ts';
 export { KvMachine } from './raft/kv/kv-machine.ts';
+export type { KvItem } from './raft/kv/kv-snapshot.ts';
 export { EchoMachine } from './raft/machine/echo-machine.ts';
 export {
   type LogIndex,
@@ -55,18 +55,34 @@ export {
   type SessionId,
   type Term,
 } from './raft/model/brands.ts';
-export type { PeerAddress } from './raft/model/configuration.ts';
-export type { LockHolder, LockState } from './raft/model/lock.ts';
+export type { Configuration, Member, PeerAddress } from './raft/model/configuration.ts';
+export type { Entry } from './raft/model/entry.ts';
+export type { LockHolder, LockState, LockSummary } from './raft/model/lock.ts';
 export type { SessionPlace } from './raft/model/session-command.ts';
+export type { SnapshotInfo } from './raft/model/snapshot.ts';
 export type { Condition, Transaction, Write } from './raft/model/transaction.ts';
 export { Server } from './raft/server.ts';
 export type {
+  ClientCommand,
   CommandOptions,
   CommandResult,
+  ConfigurationPhase,
   Consistency,
+  LogPage,
+  MemberPart,
+  MembershipRequest,
+  MembershipResult,
   OpenWatchOptions,
+  QueryOptions as ServerQueryOptions,
   RequestOptions,
+  ReservationRequest,
+  ReservationResult,
+  ServiceConfiguration,
+  ServiceMember,
   ServiceStatus,
+  StateSnapshot,
+  TransferResult,
+  UpgradeResult,
   Watch,
   WatchNews,
 } from './raft/service.ts';
@@ -77,4 +93,23 @@ export type {
   ChangeSelector,
   StateMachine,
 } from './raft/state-machine.ts';
+export type {
+  DiskStats,
+  History,
+  Latencies,
+  Latency,
+  LinkStats,
+  PeerStats,
+  ProcessStats,
+  ProcessUsage,
+  Queues,
+  RecentLatency,
+  RecentWrites,
+  Restarts,
+  ServiceEvent,
+  ServiceStats,
+  StateDifference,
+  StateSize,
+  Totals,
+} from './raft/stats.ts';
 export { DEFAULT_TIMING, type Timing } from './raft/timing.ts';

@@ -1,19 +1,10 @@
 import { assertNever } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
+import type { ResponseCounts } from './response-counts.ts';
 import type { AttemptOutcome } from './response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const TIMER_TOLERANCE_MS = 2;
-
-/** How many nodes were sent a status request (`asked`), and how many responded (`answered`). */
-export interface ResponseCounts {
-  readonly answered: number;
-  readonly asked: number;
-  /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
-  readonly learners?: number;
-  /** Set if authentication failed between this client and a node. That node may be the leader. */
-  readonly authError?: RaftError;
-}
 
 /** The time limit of one client call. Also records how many nodes responded, for the timeout error. */
 export class Deadline {

@@ -7,7 +7,7 @@ import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../../r
 import type { ServiceStats } from '../../raft/stats.ts';
 
 /** The JSON form of a type: branded ids, indexes and terms become plain strings and numbers. */
-type Json<T> = T extends NodeId
+export type Json<T> = T extends NodeId
   ? string
   : T extends LogIndex | Term
     ? number

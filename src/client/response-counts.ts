@@ -1,0 +1,13 @@
+// Apart from deadline.ts, whose declarations lead to undici's: an application does not have those.
+
+import type { RaftError } from '../lib/errors.ts';
+
+/** How many nodes were sent a status request (`asked`), and how many responded (`answered`). */
+export interface ResponseCounts {
+  readonly answered: number;
+  readonly asked: number;
+  /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
+  readonly learners?: number;
+  /** Set if authentication failed between this client and a node. That node may be the leader. */
+  readonly authError?: RaftError;
+}
