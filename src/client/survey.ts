@@ -24,7 +24,7 @@ export type ServerReport =
       // The server did not respond.
       readonly type: 'silent';
       /** Whether connecting failed: it was refused, or there is no route or no such name. False after a timeout. */
-      readonly cannotConnect: boolean;
+      readonly isRefused: boolean;
       readonly error: RaftError;
     };
 
@@ -68,7 +68,7 @@ export function throwIfNotRetryable(
 
 function findAllDownError(reports: readonly ServerReport[], nodeCount: number): RaftError | undefined {
   const [first] = reports;
-  const areAllDown = reports.every((report) => report.type === 'silent' && report.cannotConnect);
+  const areAllDown = reports.every((report) => report.type === 'silent' && report.isRefused);
   return first?.type === 'silent' && areAllDown ? createAllDownError(nodeCount, first.error) : undefined;
 }
 
@@ -212,8 +212,8 @@ export async function fetchServerReport(
   if (exchange.type === 'failed') {
     const error = createExchangeError(server, exchange);
     if (error.code !== 'unreachable') return { server, type: 'no-status', error };
-    const cannotConnect = !exchange.sent && exchange.cause === 'connection';
-    return { server, type: 'silent', cannotConnect, error };
+    const isRefused = !exchange.sent && exchange.cause === 'connection';
+    return { server, type: 'silent', isRefused, error };
   }
   const status = exchange.status === 200 ? parseNodeStatus(tryParseJsonBytes(exchange.body)) : undefined;
   if (status !== undefined) return { server, type: 'status', status };

@@ -17,7 +17,7 @@ const answered = (server: string, id: string): ServerReport => ({
 const silent = (server: string): ServerReport => ({
   server,
   type: 'silent',
-  cannotConnect: true,
+  isRefused: true,
   error: new RaftError('unreachable', 'Nobody listens there.'),
 });
 
