@@ -4,7 +4,8 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { createClient } from '../../../src/client/client.ts';
+import { list } from '../../../examples/shared-list/list.ts';
+import { connect, createClient } from '../../../src/index.ts';
 import { findFreePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -49,9 +50,10 @@ it('npm run demo: two browsers and the cluster keep every item while nodes die t
   await allSaved(first, second);
   await expectList(first, items);
   await expectList(second, items);
-  const answer = await client.query('{"op":"list"}');
-  const list: { items: { value: string }[] } = JSON.parse(Buffer.from(answer).toString());
-  expect(list.items.map(({ value }) => value).toSorted()).toEqual([...items].toSorted());
+  const { queries, close } = connect(list, { servers: urls, timeoutMs: 60_000 });
+  onTestFinished(close);
+  const texts = new Map((await queries.changesAfter(0)).map(({ key, value }) => [key, value]));
+  expect([...texts.values()].filter((text) => text !== null).toSorted()).toEqual([...items].toSorted());
 
   const pids = await Promise.all(urls.map(async (url) => (await client.status(url)).pid));
   await demo.stop();

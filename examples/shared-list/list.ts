@@ -1,0 +1,12 @@
+import { defineMachine } from '../../src/index.ts';
+
+/** The new text of an item, or null to delete it. */
+export type Change = { key: string; value: string | null };
+
+/** The list is kept as its changes, so that a browser can ask for those that it has missed. */
+export const list = defineMachine({
+  name: 'list',
+  state: (): Change[] => [],
+  commands: { save: (changes, { key, value }: Change) => changes.push({ key, value }) },
+  queries: { changesAfter: (changes, count: number) => changes.slice(count) },
+});

@@ -1,0 +1,38 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { expect, it, onTestFinished } from 'vitest';
+import queue from '../../../examples/queue/queue.ts';
+import { connect } from '../../../src/index.ts';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { eventually } from '../../support/eventually.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+it('examples/queue: the leader of three processes runs the jobs, and the next one takes over', async () => {
+  const directory = temporaryDirectory();
+  const servers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const workers = new Map<string, number>();
+  const children = servers.map((address, position) => {
+    const child = spawn(process.execPath, ['--import', 'tsx', 'examples/queue/server.ts'], {
+      cwd: join(import.meta.dirname, '../../..'),
+      env: { ...process.env, DATA: join(directory, `${position}`), LISTEN: address, PEERS: servers.join() },
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    createInterface(child.stdout).on('line', (line) => workers.set(line, position));
+    return child;
+  });
+  const { commands, queries, close } = connect(queue, { servers, timeoutMs: 60_000 });
+  onTestFinished(close);
+
+  await eventually('a node listens', () => queries.size());
+  expect(await commands.add('mail')).toBe(1);
+  const leader = await eventually('the job runs', () => children[workers.get('job 1: mail') ?? -1]);
+  leader.kill('SIGTERM');
+  expect(await once(leader, 'exit')).toEqual([0, null]);
+
+  expect(await commands.add('report')).toBe(2);
+  await eventually('another process runs the next job', () => children[workers.get('job 2: report') ?? -1]);
+  await expect.poll(() => queries.size(), { timeout: 60_000 }).toBe(0);
+});
