@@ -3,18 +3,24 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { blocksOf, ROOT, readDocument } from './markdown.ts';
+import { blocksOf, exampleIn, ROOT, readDocument } from './markdown.ts';
 
 const LIBRARY = readDocument('docs/LIBRARY.md');
 const TIMEOUT_MS = 30_000;
 
-it('the first program says what a machine without snapshots costs', () => {
+it.each(['queue.ts', 'server.ts'])('the manual shows examples/queue/%s', (file) => {
+  const source = readDocument(`examples/queue/${file}`);
+  const forUsers = source.replace('../../src/index.ts', 'raft-toolkit').replace(/\/\/ biome-ignore.*\n/, '');
+  expect(exampleIn(LIBRARY, file)).toBe(forUsers);
+});
+
+it('the program with createServer says what a machine without snapshots costs', () => {
   const program = blocksOf(LIBRARY).find(({ language }) => language === 'js')?.text;
   expect(program).toMatch(/Without `snapshot` .* keeps its whole log/);
 });
 
 it(
-  'the first program of docs/LIBRARY.md works as it is printed',
+  'the program with createServer in docs/LIBRARY.md works as it is printed',
   () => {
     const program = blocksOf(LIBRARY).find(({ language }) => language === 'js')?.text ?? '';
     const directory = temporaryDirectory();
