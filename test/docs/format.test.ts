@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';
 import { decodeCommitHint, decodeHardState } from '../../src/logfmt/records.ts';
+import { decodeDefinedSnapshot, encodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { bytesOfHex, exampleIn, ROOT, readDocument, tableUnder } from './markdown.ts';
@@ -15,6 +16,13 @@ const FORMAT = readDocument('docs/FORMAT.md');
 const TIME_MS = Date.parse('2026-12-21T14:05:00Z');
 
 describe('docs/FORMAT.md', () => {
+  it('shows the state of a queue that decodes to one job, and encodes to the same bytes', () => {
+    const text = exampleIn(FORMAT, 'defined-state');
+    const content = decodeDefinedSnapshot(encodeUtf8(text));
+    expect(content.state).toEqual({ next: 2, jobs: new Map([[1, 'mail']]) });
+    expect([...encodeDefinedSnapshot(content)].map((line) => decodeUtf8(line)).join('')).toBe(text);
+  });
+
   it('shows two frames that decode to what its text says, and encode to the same bytes', () => {
     const bytes = bytesOfHex(exampleIn(FORMAT, 'frames'));
     const { entries, stopReason } = decodeEntries(bytes);
