@@ -219,6 +219,7 @@ function createNodeServer(
     id,
     name,
     machine: options.createMachine?.() ?? createBuiltInMachine(options.machine),
+    dataDir: directory,
     onRoleChange: options.onRoleChange,
     logger,
     timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },

@@ -83,6 +83,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
   const url = settings.advertise ?? getCurrent().url;
   const caller = new LocalCaller(() => getCurrent().server);
   const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
+  let isStopObserved = false;
   let drained: Promise<void> | undefined;
   const drain = () => (drained ??= leadership.close().then(() => caller.drain()));
   const stopped = ended.then(async (reason) => {
@@ -90,7 +91,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     caller.close();
     await drain();
     if (reason?.code === 'removed') logger.warn(`${reason.message} It has stopped.`);
-    else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger)))(reason);
+    else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger, isStopObserved)))(reason);
     return reason;
   });
   const stop = async () => {
@@ -106,7 +107,10 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       return leadership.isLeader;
     },
     client,
-    stopped,
+    get stopped() {
+      isStopObserved = true;
+      return stopped;
+    },
     status: () => getCurrent().server.status(),
     whileLeader: (task) => leadership.add(task),
     stop,
@@ -138,9 +142,11 @@ async function launch(options: NodeOptions, leadership: Leadership, keepsDamaged
 
 const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };
 
-function reportFailure({ code, message, suggestions }: RaftError, logger: Logger): void {
+/** Like an unhandled rejection, a failure that nobody waits for ends the process: it would live on without a node. */
+function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, isObserved: boolean): void {
   logger.warn([`The node has stopped. ${message}`, ...suggestions].join('\n  '));
-  process.exitCode = getExitCode(code);
+  // A warning is printed on the next tick.
+  if (!isObserved) setImmediate(() => process.exit(getExitCode(code)));
 }
 
 function toMachineType(machine: unknown): MachineType {

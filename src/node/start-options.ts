@@ -62,7 +62,7 @@ export interface StartNodeOptions {
   readonly keepDamaged?: boolean | undefined;
   /** Default: warnings go to standard error. */
   readonly logger?: Logger | undefined;
-  /** Called if the node stops by itself with an error. Default: logs it, and sets `process.exitCode`. */
+  /** Called if the node stops by itself with an error. Default: logs it, and exits unless the program reads `stopped`. */
   readonly onFailure?: ((error: RaftError) => void) | undefined;
 }
 

@@ -13,7 +13,7 @@ import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } 
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
-import { buildNodeProgress, getKnownMembers, OUTDATED_DATA_WARNING } from './runtime/telemetry/server-status.ts';
+import { buildNodeProgress, describeOutdatedData, getKnownMembers } from './runtime/telemetry/server-status.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
 import { StatsRecorder } from './runtime/telemetry/stats-recorder.ts';
 import { createServerNotRunningError, validateInitialMembers } from './runtime/validation.ts';
@@ -253,7 +253,7 @@ export class Server implements RaftService {
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
     // `outdatedBy` is set if this node was found to run on an older copy of its data.
-    if (core.outdatedBy !== undefined) this.#options.logger.warn(OUTDATED_DATA_WARNING);
+    if (core.outdatedBy !== undefined) this.#options.logger.warn(describeOutdatedData(this.#options.dataDir));
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
     if (snapshot !== undefined) machine.restore(snapshot.state, snapshot.info.index);

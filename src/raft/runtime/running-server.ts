@@ -29,8 +29,8 @@ import { getStateBytesMax, type ServerOptions } from './server-options.ts';
 import {
   buildServerStatus,
   describeCoreEvent,
+  describeOutdatedData,
   getLeaderHint,
-  OUTDATED_DATA_WARNING,
 } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
@@ -244,7 +244,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         requestStop(createNodeRemovedError(event.index));
         return;
       case 'outdated':
-        options.logger.warn(OUTDATED_DATA_WARNING);
+        options.logger.warn(describeOutdatedData(options.dataDir));
         return;
       case 'role':
         options.onRoleChange?.(event.role, event.term);

@@ -13,6 +13,8 @@ export interface ServerOptions {
   readonly id: NodeId;
   readonly name: string;
   readonly machine: BuiltInMachine;
+  /** The data directory to name in suggested commands. */
+  readonly dataDir?: string;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timing: Timing;

@@ -1,6 +1,7 @@
 // Turns the state of the Raft core into the status for clients, the progress for peers, and log lines.
 
 import type { LeaderHint } from '../../../lib/errors.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
 import { getLatestConfiguration, isConfigurationCommitted, listKnownMembers } from '../../core/configuration-log.ts';
 import type { CoreEvent } from '../../core/effects.ts';
@@ -22,9 +23,6 @@ import type { Applier } from '../applier.ts';
 import { findKnownIncarnation } from '../membership.ts';
 
 /** Logged when a node learns that it runs on lost or older data, and again at each later start. */
-export const OUTDATED_DATA_WARNING =
-  'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
-  'that it no longer has. The node does not vote until it rejoins: raft node rejoin --data-dir DIR';
 
 export function buildServerStatus(server: {
   readonly name: string;
@@ -161,4 +159,11 @@ function formatConfiguration({ voters, oldVoters, learners }: Configuration): st
 
 function formatIds(members: readonly Member[]): string {
   return members.map(({ id }) => id).join(', ');
+}
+
+export function describeOutdatedData(dataDir = 'DIR'): string {
+  return (
+    'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
+    `that it no longer has. The node does not vote until it rejoins: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+  );
 }
