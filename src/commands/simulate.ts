@@ -11,12 +11,14 @@ import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-
 import {
   formatMachineSummary,
   formatSimulationSummary,
+  renderCommandCounts,
   renderSeedFailure,
   SeedProgress,
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
 import { createUsageError, RaftError, toRaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
+import type { CommandCounts } from '../testing/check/command-sampler.ts';
 
 const SEEDS_MAX = 1_000_000;
 const DEFAULT_NODES = 5;
@@ -70,7 +72,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     }),
     machine: Flags.string({
       description:
-        'Check that your own state machine is deterministic: a module that exports createMachine() and command(random).',
+        'Check that your own state machine is deterministic: a file that exports a defined machine, or createMachine() and command(random).',
       helpValue: 'FILE',
     }),
     record: recordingFileFlag({
@@ -104,12 +106,14 @@ shows the shortest list of faults that was found, and the command that reproduce
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), lastSeed - firstSeed + 1);
     const failedReports: SeedReport[] = [];
+    const commandCounts: CommandCounts[] = [];
     // `answered` counts client requests. The others count seeds: `undecided` if the linearizability check was
     // inconclusive, `stuck` if no node could lead, `skipped` if the disaster recovery test was skipped.
     const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
     await this.#runSeedsWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;
       if (report.linearizable === null && report.violation === null) totals.undecided++;
+      if (report.commands !== undefined) commandCounts.push(report.commands);
       if (report.needsRecovery) totals.stuck++;
       if (report.disaster === 'skipped') totals.skipped++;
       if (this.jsonEnabled()) await this.writeJson(report);
@@ -120,7 +124,11 @@ shows the shortest list of faults that was found, and the command that reproduce
     });
     if (!this.jsonEnabled())
       this.print(formatSimulationSummary({ ...totals, failed: failedReports.length, ...options }));
-    if (failedReports.length === 0) return machineModule && this.print(formatMachineSummary(machineModule));
+    if (failedReports.length === 0)
+      return (
+        machineModule &&
+        this.print([formatMachineSummary(machineModule), ...renderCommandCounts(commandCounts)].join('\n'))
+      );
     const hasSafetyViolation = failedReports.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }

@@ -2,14 +2,17 @@
 
 import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
-import { createUsageError, toRaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { createUsageError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
+import { importMachineFile } from '../flags/machine-flag.ts';
 
-const EXPORTS_HINT = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
+const EXPORTS_HINT =
+  'Export default defineMachine({ … }), or createMachine() and command(random): see docs/TESTING.md.';
+
+/** Enough to try the sample of every command. */
+const TRIAL_COMMAND_COUNT = 200;
 
 export interface LoadedMachineModule {
   readonly file: string;
@@ -28,26 +31,31 @@ export async function loadMachineModule(file: string): Promise<LoadedMachineModu
   // Redirect the module's `console` output, because standard output is reserved for the reports.
   globalThis.console = new Console(process.stderr);
   let loadCount = 0;
-  const load = (): Promise<UserMachineModule> => import(`${pathToFileURL(file).href}?${++loadCount}`);
+  const importAnew = () => importMachineFile(file, `?${++loadCount}`);
+  const exports = await importAnew();
   try {
-    const module = await load();
+    const module = await toUserModule(exports);
     validateExports(module);
     const machine = module.createMachine();
     return {
       file,
-      load,
+      load: async () => toUserModule(await importAnew()),
       canCompareState: typeof machine !== 'function' && (machine.hash ?? machine.snapshot) !== undefined,
     };
   } catch (error) {
-    const { message } = error instanceof Error ? error : toRaftError(error);
-    throw createUsageError(`Cannot simulate ${file}: ${message}`, [suggestLoadFix(file, error)]);
+    if (error instanceof RaftError && error.code === 'usage') throw error;
+    throw createUsageError(`Cannot simulate ${file}: ${getErrorMessage(error)}`, [EXPORTS_HINT]);
   }
 }
 
-function suggestLoadFix(file: string, error: unknown): string {
-  if (/\.m?ts$/.test(file) && !process.env.NODE_OPTIONS?.includes('tsx'))
-    return 'For TypeScript, install tsx and set NODE_OPTIONS="--import tsx".';
-  return error instanceof SyntaxError ? `node ${quoteShellArg(file)}   # shows the line` : EXPORTS_HINT;
+async function toUserModule(exports: Readonly<Record<string, unknown>>): Promise<UserMachineModule> {
+  const definition = Object(exports.default).default ?? exports.default;
+  if (Object(definition).commands === undefined) return Object(exports);
+  const { toDefinedType } = await import('../../raft/create-machine.ts');
+  const { CommandSampler } = await import('../../testing/check/command-sampler.ts');
+  const { create } = toDefinedType(definition);
+  const sampler = new CommandSampler(definition);
+  return { createMachine: create, command: (random) => sampler.draw(random), sampler };
 }
 
 function validateExports(module: UserMachineModule): void {
@@ -59,8 +67,8 @@ function validateExports(module: UserMachineModule): void {
   if (typeof machine !== 'function' && machine === module.createMachine())
     throw new Error('createMachine() must return a new machine each time, because each node needs its own.');
   if (typeof machine !== 'function') validateSnapshotMethods(machine);
-  const command = module.command(Math.random);
-  if (typeof command !== 'string' && !(command instanceof Uint8Array))
+  const commands = Array.from({ length: TRIAL_COMMAND_COUNT }, () => module.command(Math.random));
+  if (commands.some((command) => typeof command !== 'string' && !(command instanceof Uint8Array)))
     throw new Error('command() must return a string or bytes.');
 }
 

@@ -109,6 +109,7 @@ function toSeedReport(report: SimulationReport): SeedReport {
     violation: violation ?? null,
     linearizable,
     answered,
+    commands: report.commands,
     needsRecovery,
     disaster,
     hash,

@@ -1,6 +1,8 @@
 // Output and progress of `raft simulate`.
 
+import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import type { CommandCounts } from '../../testing/check/command-sampler.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import type { LoadedMachineModule } from './load-machine.ts';
 import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
@@ -9,7 +11,7 @@ import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsReques
 const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   'State Machine Safety': [
     '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.',
-    '  If equal states can have different snapshots, give the machine a hash().',
+    '  If equal states of a machine from createMachine() can have different snapshots, give it a hash().',
   ],
   responses: ['  Check that the machine does not change the bytes that apply has returned.'],
 };
@@ -65,6 +67,17 @@ export function formatMachineSummary({ file, canCompareState }: LoadedMachineMod
   return canCompareState
     ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
+}
+
+/** Renders the outcomes of each command of a defined machine, summed over `runs`. */
+export function renderCommandCounts(runs: readonly CommandCounts[]): readonly string[] {
+  return Object.keys(runs[0] ?? {}).map((name) => {
+    const [succeeded, threw, refused] = (['succeeded', 'threw', 'refused'] as const).map((outcome) =>
+      sum(runs.map((counts) => counts[name]?.[outcome] ?? 0)).toLocaleString('en'),
+    );
+    const warning = succeeded === '0' ? ` NOT TESTED: give it valid inputs in samples.${name}.` : '';
+    return `  ${name}: ${succeeded} succeeded, ${threw} threw, ${refused} refused by a schema.${warning}`;
+  });
 }
 
 export class SeedProgress {

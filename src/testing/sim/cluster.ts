@@ -1,5 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
+import { getErrorMessage, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
@@ -47,6 +48,8 @@ export interface SimClusterOptions {
   createTaps?(node: SimNode): readonly Tap[];
   /** Receives each applied command. If given, `SimCluster.applied` stays empty. */
   onApplied?(applied: AppliedCommand): void;
+  /** Called if no snapshot or hash can be taken after a command. */
+  onUnsavableState?(detail: string): void;
   /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
@@ -375,6 +378,16 @@ export class SimCluster {
         restore(snapshot, index);
         restoredHash = sessionMachine.hash();
       };
+    const readState = (index: number, command: Uint8Array) => {
+      try {
+        return { stateHash: sessionMachine.hash(), state: this.#options.captureState?.(machine) };
+      } catch (error) {
+        this.#options.onUnsavableState?.(
+          `after the command ${decodeUtf8(command)} at index ${index}, the state cannot be saved: ${getErrorMessage(error)}`,
+        );
+        throw error;
+      }
+    };
     machine.apply = (index, command, level = 0, timeMs = 0) => {
       const response = apply(index, command, level, timeMs);
       // A faulty state machine may return something other than bytes. The server itself reports that as an error.
@@ -385,8 +398,7 @@ export class SimCluster {
           command,
           level,
           response: new Uint8Array(response),
-          stateHash: sessionMachine.hash(),
-          state: this.#options.captureState?.(machine),
+          ...readState(index, command),
           restoredAt,
           restoredHash,
         });

@@ -1,3 +1,4 @@
+import type { CommandCounts } from '../check/command-sampler.ts';
 import type { DisasterOutcome } from './faults/disaster.ts';
 import type { PlannedFault } from './faults/fault-plan.ts';
 
@@ -15,6 +16,8 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** The number of client requests that got a response. */
   readonly answered: number;
+  /** Set for a defined machine. */
+  readonly commands?: CommandCounts | undefined;
   /** Whether no node was eligible to lead, for a documented reason that needs `raft recover`. Not a violation. */
   readonly needsRecovery: boolean;
   /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */

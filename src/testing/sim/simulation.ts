@@ -137,8 +137,12 @@ class Simulation implements LivenessContext {
         this.#injector.createDuplicatingTap(node),
       ],
       log: (node, text) => this.#log(`node${node.id}: ${text}`),
+      onUnsavableState: (detail) => this.#failSafety('snapshots', detail),
       onApplied: (applied) => {
-        if (applied.index > this.#checks.lastApplied) this.#hash.update(applied.command);
+        if (applied.index > this.#checks.lastApplied) {
+          this.#hash.update(applied.command);
+          machine?.sampler?.countResponse(applied.command, applied.response);
+        }
         this.#checks.onApplied(applied, cluster.clock);
       },
     });
@@ -203,6 +207,7 @@ class Simulation implements LivenessContext {
       Promise.all([...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal))),
     );
     await this.#runUntil(durationMs, () => false);
+    this.#checkReportedDifferences();
     this.#maybeCaptureDisaster();
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
@@ -231,6 +236,7 @@ class Simulation implements LivenessContext {
       violation: this.#violation,
       linearizable,
       answered: sum(this.#clients.map(({ responseCount }) => responseCount)),
+      commands: this.#options.machine?.sampler?.counts,
       needsRecovery: this.#needsRecovery,
       disaster,
       plan,
@@ -291,6 +297,16 @@ class Simulation implements LivenessContext {
     this.#log(`${label}: ${description}`);
     this.#injectedFaults.push({ atMs: this.#getWallMs(), description });
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
+  }
+
+  /** A defined machine is hashed in slices. A node would report a false difference if it applied a command meanwhile. */
+  #checkReportedDifferences(): void {
+    if (this.#options.machine?.sampler === undefined) return;
+    for (const { id, server } of this.cluster.nodes) {
+      const [difference] = server?.isRunning === true ? server.stats().differences : [];
+      if (difference !== undefined)
+        this.#failSafety('State Machine Safety', `node${id} reports that node${difference.id} has another state`);
+    }
   }
 
   /** Call it while the last faults are still active, when the logs differ most. */

@@ -2,6 +2,7 @@ import { toBytes } from '../../lib/bytes.ts';
 import { createPrng, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
+import type { CommandSampler } from '../check/command-sampler.ts';
 
 /** The maximum clock skew of a process. Real processes never start in the same millisecond or agree on the time. */
 const SKEW_MS_MAX = 1_000;
@@ -15,6 +16,8 @@ export interface UserMachineModule {
   createMachine(): StateMachine | StateMachine['apply'];
   /** Returns a random command for the state machine. `random` returns numbers in [0, 1). */
   command(random: () => number): Uint8Array | string;
+  /** The source of `command` if the module exports a defined machine instead. */
+  readonly sampler?: CommandSampler;
 }
 
 export function generateUserCommand(userModule: UserMachineModule, prng: Prng): Uint8Array {
@@ -66,6 +69,6 @@ function createGlobalsOverride(getWallMs: () => number, random: () => number) {
     };
 }
 
-function createRandomFunction(prng: Prng): () => number {
+export function createRandomFunction(prng: Prng): () => number {
   return () => nextUint32(prng) / 2 ** 32;
 }
