@@ -289,7 +289,8 @@ export class SimCluster {
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
             const target = requirePresent(this.#findNode(url), `a node at ${url}`);
-            return { ...buildIdentity(target, this.id), levelMax: target.release };
+            // All nodes of a run have the same commands.
+            return { ...buildIdentity(target, this.id), levelMax: target.release, commands: networkNode.commands };
           },
           askUptime: async (id) => {
             const targetServer = this.#findNode(transport.findMemberUrl(id) ?? undefined)?.server;
