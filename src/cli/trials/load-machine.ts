@@ -5,14 +5,12 @@ import { existsSync } from 'node:fs';
 import { createUsageError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
+import { CommandSampler, TRIAL_COMMAND_COUNT } from '../../testing/check/command-sampler.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
 import { importMachineFile } from '../flags/machine-flag.ts';
 
 const EXPORTS_HINT =
   'Export default defineMachine({ … }), or createMachine() and command(random): see docs/TESTING.md.';
-
-/** Enough to try the sample of every command. */
-const TRIAL_COMMAND_COUNT = 200;
 
 export interface LoadedMachineModule {
   readonly file: string;
@@ -52,7 +50,6 @@ async function toUserModule(exports: Readonly<Record<string, unknown>>): Promise
   const definition = Object(exports.default).default ?? exports.default;
   if (Object(definition).commands === undefined) return Object(exports);
   const { toDefinedType } = await import('../../raft/create-machine.ts');
-  const { CommandSampler } = await import('../../testing/check/command-sampler.ts');
   const { create } = toDefinedType(definition);
   const sampler = new CommandSampler(definition);
   return { createMachine: create, command: (random) => sampler.draw(random), sampler };

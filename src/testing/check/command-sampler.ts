@@ -7,6 +7,9 @@ import { encodeCall, parseCall } from '../../raft/defined/protocol.ts';
 
 const DRAWS_MAX = 1_000;
 
+/** How many commands to draw before a test, so that a mistake in any sample shows at once. */
+export const TRIAL_COMMAND_COUNT = 200;
+
 /** The inputs of a command without a sample. They are few, so that commands meet each other's ids and names. */
 const DEFAULT_INPUTS = [undefined, null, true, -1, 0, 1, 2, 3, 1.5, '', 'a', 'b', [], [1, 'a'], {}, { id: 1 }];
 

@@ -69,6 +69,6 @@ function createGlobalsOverride(getWallMs: () => number, random: () => number) {
     };
 }
 
-export function createRandomFunction(prng: Prng): () => number {
+function createRandomFunction(prng: Prng): () => number {
   return () => nextUint32(prng) / 2 ** 32;
 }

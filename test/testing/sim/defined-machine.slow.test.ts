@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { CommandSampler } from '../../../src/testing/check/command-sampler.ts';
+import { simulate } from '../../../src/testing/sim/simulation.ts';
+import { queue } from '../../support/queue-machine.ts';
+
+function simulateDefinition(changes: object, seed = 1) {
+  const { create, definition } = toDefinedType({ ...queue, ...changes });
+  const sampler = new CommandSampler(definition ?? expect.unreachable());
+  const command = (random: () => number) => sampler.draw(random);
+  const loadMachine = async () => ({ createMachine: create, command, sampler });
+  return simulate({ seed, nodes: 5, durationMs: 5_000, loadMachine });
+}
+
+it.each([1, 2, 3])('passes the queue with seed %i, and counts what throws or is refused', async (seed) => {
+  const validate = (input: unknown) => (typeof input === 'string' ? {} : { issues: [{ message: 'no text' }] });
+  const changes = { schemas: { add: { '~standard': { validate } } }, samples: { remove: () => -1 } };
+
+  const { violation, commands } = await simulateDefinition(changes, seed);
+
+  expect(violation).toBeUndefined();
+  expect(commands).toMatchObject({ add: { threw: 0 }, remove: { succeeded: 0, refused: 0 } });
+  expect(commands?.add?.refused).toBeGreaterThan(0);
+  expect(commands?.remove?.threw).toBeGreaterThan(0);
+});
+
+it.each([
+  ['the time', () => Date.now(), /has another state/],
+  ['a random number', () => Math.random(), /has another state/],
+  ['a class instance', () => new (class Job {})(), /queue\.add.* cannot be saved: A value of type Job/],
+])('reports a machine that stores %s', async (_, createValue, detail) => {
+  const add = (state: { jobs: Map<number, unknown> }) => void state.jobs.set(1, createValue());
+
+  expect((await simulateDefinition({ commands: { add } })).violation?.detail).toMatch(detail);
+});
