@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
+import { createMachineFlag, loadMachine } from '../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
@@ -11,11 +12,14 @@ import { requirePresent } from '../lib/assert.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
+import type { Cluster } from '../operate/local/cluster-format.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
 import { toTargetCluster } from '../operate/target-cluster.ts';
+import { describeMachine, WrongMachineError } from '../raft/machine/machine-name.ts';
 import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
 import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
+import { MachineWorkload } from '../testing/chaos/machine-workload.ts';
 
 const DEFAULT_DURATION_MS = 60_000;
 const DEFAULT_LOCK_CLIENTS = 4;
@@ -32,6 +36,7 @@ export class ChaosCommand extends BaseCommand {
 acknowledged write is lost, that the history of the clients is linearizable, and that a lock has one holder at a time.
 The exit code is 4 if a check fails,
 and 5 if the cluster does not recover. The keys of the clients begin with chaos/, and are deleted if all checks pass.
+A defined machine gets random commands, which stay in its state, and is compared with a replay of the log.
 Ctrl-C ends the faults early.`;
 
   static override examples = [
@@ -56,12 +61,16 @@ Ctrl-C ends the faults early.`;
       parse: async (text) => validateHistoryPath(text),
     })(),
     record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
+    machine: createMachineFlag('The file of the machine that the cluster runs. Default: the one of raft cluster up.'),
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
+    const machine = await createMachineWorkload(cluster, flags.machine);
+    if (machine !== undefined && flags['lock-clients'])
+      throw createUsageError('--lock-clients needs the key-value store.');
     const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
     const stopController = new AbortController();
     const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDING_INTERVAL_MS));
@@ -70,7 +79,8 @@ Ctrl-C ends the faults early.`;
     const chaosRun = new ChaosRun({
       cluster,
       durationMs,
-      lockClientCount: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
+      machine,
+      lockClientCount: machine === undefined ? (flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS) : 0,
       stopSignal: stopController.signal,
       actions: await createChaosActions(cluster),
       log: (description) => {
@@ -114,7 +124,7 @@ Ctrl-C ends the faults early.`;
     const recordingErrorPromise = recording?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
       ? runChaos()
-      : runAndWriteHistory(flags.history, chaosRun, runChaos)
+      : runAndWriteHistory(flags.history, machine?.sent ?? chaosRun.history.operations, runChaos)
     ).finally(() => recordingStopController.abort());
     this.printResult(report, () => this.rewriteSuggestedCommands(renderChaosSummary(report)));
     const recordingError = await recordingErrorPromise;
@@ -122,6 +132,21 @@ Ctrl-C ends the faults early.`;
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
     if (recordingError !== undefined) throw recordingError;
   }
+}
+
+/** Returns undefined for the key-value store. */
+async function createMachineWorkload(
+  cluster: Cluster,
+  file = cluster.machineFile,
+): Promise<MachineWorkload | undefined> {
+  if (file === undefined && cluster.machine !== 'kv')
+    throw createUsageError(`Chaos needs the file of ${describeMachine(cluster.machine)}: add --machine FILE.`);
+  const type = await loadMachine(file ?? 'kv');
+  if (type.name !== cluster.machine)
+    throw new WrongMachineError(
+      `The cluster runs ${describeMachine(cluster.machine)}, not ${describeMachine(type.name)}.`,
+    );
+  return type.definition && (await MachineWorkload.create(cluster, type));
 }
 
 function validateHistoryPath(text: string): string {
@@ -134,13 +159,13 @@ function validateHistoryPath(text: string): string {
 /** Runs the test, then writes the client history to `file`. Creates the file first, so that a bad path fails early. */
 async function runAndWriteHistory(
   file: string,
-  { history }: ChaosRun,
+  operations: readonly object[],
   runChaos: () => Promise<ChaosReport>,
 ): Promise<ChaosReport> {
   let report: ChaosReport | undefined;
   const generateLines = async function* () {
     report = await runChaos();
-    for (const operation of history.operations) yield formatJsonLine(operation);
+    for (const operation of operations) yield formatJsonLine(operation);
   };
   await writeNewFile(file, generateLines());
   return requirePresent(report, 'the report of a run that has ended');

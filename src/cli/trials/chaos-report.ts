@@ -17,9 +17,15 @@ import { waitForResponses } from '../../operate/local/readiness.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
+import { renderCommandCounts } from './simulation-report.ts';
 
 const SHOWN_OPERATIONS_MAX = 20;
 const SHOWN_LOST_WRITES_MAX = 5;
+
+const MACHINE_CHECK_LINES = [
+  'Checked by a replay of the log: each acknowledged command is applied once, at its index, in the order of the calls,',
+  'and with the response that its client got. Every node ends in the state of the replay, and none reports a difference.',
+];
 
 export function renderChaosSummary({
   faults: faultCount,
@@ -30,6 +36,7 @@ export function renderChaosSummary({
   locks,
   violation,
   keptKeys: retainedKeyPrefix,
+  commands,
 }: ChaosReport): string {
   const { acknowledged, unanswered, lost } = writes;
   return [
@@ -38,10 +45,18 @@ export function renderChaosSummary({
     `${pluralize(faultCount, 'fault')}, ${answeredCount.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
-    `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
-    locks.taken === 0
-      ? 'Locks: not tested.'
-      : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
+    ...(commands === undefined
+      ? [
+          `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
+          locks.taken === 0
+            ? 'Locks: not tested.'
+            : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
+        ]
+      : [
+          ...renderCommandCounts([commands]),
+          ...(violation === null ? MACHINE_CHECK_LINES : []),
+          'Queries were not sent. The commands of this test stay in the state.',
+        ]),
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
     ...(retainedKeyPrefix === null ? [] : [`The keys of the clients were kept: raft kv list ${retainedKeyPrefix}`]),
   ].join('\n');

@@ -14,13 +14,17 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { systemClock } from '../../raft/clock.ts';
+import type { CommandCounts } from '../check/command-sampler.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type LinearizabilityVerdict } from '../check/linearizability.ts';
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readKeysWithPrefix } from './client.ts';
 import { type ChaosActions, chooseFault } from './faults.ts';
+import type { MachineWorkload } from './machine-workload.ts';
 
 export interface ChaosOptions {
+  /** Replaces the clients and checks of the key-value store. */
+  readonly machine: MachineWorkload | undefined;
   readonly cluster: Cluster;
   readonly durationMs: number;
   /** The number of additional clients that compete for a lock. */
@@ -53,6 +57,8 @@ export interface ChaosReport {
   readonly violation: ChaosViolation | null;
   /** The prefix of the clients' keys if they were left in the store; null if they were deleted. */
   readonly keptKeys: string | null;
+  /** Set for a defined machine. `writes` then counts its commands. */
+  readonly commands?: CommandCounts;
 }
 
 export interface ChaosViolation {
@@ -112,15 +118,17 @@ export class ChaosRun {
 
   /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
-    const { cluster, stopSignal, durationMs } = this.#options;
+    const { cluster, stopSignal, durationMs, machine } = this.#options;
     const originalMembers = getStableMembership(requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)));
     const stopFaults = new AbortController();
     stopSignal.addEventListener('abort', () => stopFaults.abort());
     const timer = setTimeout(() => stopFaults.abort(), durationMs);
     const stopClients = new AbortController();
-    const clientsDone = Promise.all(
-      [...this.#createClients(), this.#lockWorkload].map((client) => client.run(stopClients.signal)),
-    );
+    const clientsDone = Promise.all([
+      ...this.#runClients(stopClients.signal),
+      this.#lockWorkload.run(stopClients.signal),
+      machine?.followLog(stopClients.signal),
+    ]);
     // If a client throws, stop the faults and repair the cluster before the error is rethrown below.
     clientsDone.catch(() => stopFaults.abort());
     const faultError = await this.#injectFaults(stopFaults.signal).then(
@@ -132,15 +140,16 @@ export class ChaosRun {
     stopClients.abort();
     await clientsDone;
     this.#closeWriteGap();
-    return this.#buildReport(faultError ?? recoveryError);
+    const runError = faultError ?? recoveryError;
+    return machine === undefined ? this.#buildReport(runError) : this.#buildMachineReport(machine, runError);
   }
 
-  #createClients(): readonly ChaosClient[] {
+  #runClients(signal: AbortSignal): readonly Promise<void>[] {
     const { nodes, credentials } = this.#options.cluster;
     const urls = nodes.map(({ url }) => url);
     return Array.from({ length: CLIENT_COUNT }, (_, clientNumber) => {
       const rotation = clientNumber % urls.length;
-      return new ChaosClient({
+      const options = {
         clientNumber,
         credentials,
         keyPrefix: this.#prefix,
@@ -148,8 +157,9 @@ export class ChaosRun {
         prng: createPrng(randomUUID()),
         // Rotate the list so that every node receives requests, as in production.
         servers: [...urls.slice(rotation), ...urls.slice(0, rotation)],
-        onResponse: (action) => this.#recordResponse(action),
-      });
+        onResponse: (type: Action['type']) => this.#recordResponse(type),
+      };
+      return this.#options.machine?.runClient(options, signal) ?? new ChaosClient(options).run(signal);
     });
   }
 
@@ -169,9 +179,9 @@ export class ChaosRun {
     }
   }
 
-  #recordResponse(action: Action): void {
+  #recordResponse(type: Action['type']): void {
     this.#answeredCount++;
-    if (action.type !== 'get') this.#closeWriteGap();
+    if (type !== 'get') this.#closeWriteGap();
   }
 
   /** Ends the current period without a response to a write, and records it if it is the longest. */
@@ -244,6 +254,27 @@ export class ChaosRun {
       locks: this.#lockWorkload.report,
       violation,
       keptKeys: areKeysDeleted ? null : this.#prefix,
+    };
+  }
+
+  async #buildMachineReport(machine: MachineWorkload, runError: RaftError | undefined): Promise<ChaosReport> {
+    const result = runError ?? (await machine.check().catch(toRaftError));
+    const verdict = result instanceof RaftError ? undefined : result;
+    const detail = result instanceof RaftError ? result.message : result.problem;
+    return {
+      faults: this.#faultCount,
+      answered: this.#answeredCount,
+      writes: {
+        acknowledged: this.#answeredCount,
+        unanswered: machine.sent.length - this.#answeredCount,
+        lost: verdict?.lost ?? null,
+      },
+      linearizable: verdict === undefined ? null : verdict.isLinearizable,
+      longestGap: this.#longestGap,
+      locks: this.#lockWorkload.report,
+      violation: detail === undefined ? null : { kind: verdict ? 'safety' : 'liveness', detail, operations: [] },
+      keptKeys: null,
+      commands: machine.sampler.counts,
     };
   }
 

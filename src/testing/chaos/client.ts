@@ -11,10 +11,10 @@ import type { Action, History, Outcome } from '../check/history.ts';
 const SHARED_KEY_COUNT = 4;
 const KEY_ROTATION_MS = 3_000;
 
-const TIMEOUT_MS = 5_000;
+export const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Errors of `RaftClient.command` that guarantee that the command was not applied. */
-const NOT_APPLIED_CODES = new Set<RaftErrorCode>(['no-leader', 'unreachable', 'too-many', 'stopping']);
+export const NOT_APPLIED_CODES = new Set<RaftErrorCode>(['no-leader', 'unreachable', 'too-many', 'stopping']);
 
 export interface ChaosClientOptions {
   readonly clientNumber: number;
@@ -24,7 +24,7 @@ export interface ChaosClientOptions {
   readonly keyPrefix: string;
   readonly history: History;
   readonly prng: Prng;
-  readonly onResponse: (action: Action) => void;
+  readonly onResponse: (type: Action['type']) => void;
 }
 
 /** Sends requests, one at a time, to the key-value store of a real cluster, and records them in the history. */
@@ -36,7 +36,11 @@ export class ChaosClient {
 
   constructor(options: ChaosClientOptions) {
     this.#options = options;
-    this.#client = createClient({ servers: options.servers, credentials: options.credentials, timeoutMs: TIMEOUT_MS });
+    this.#client = createClient({
+      servers: options.servers,
+      credentials: options.credentials,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    });
   }
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
@@ -68,7 +72,7 @@ export class ChaosClient {
     const outcome = await this.#send(key, action);
     recordOutcome(outcome);
     if (outcome === undefined || outcome.type === 'unknown') return;
-    this.#options.onResponse(action);
+    this.#options.onResponse(action.type);
     if (outcome.type === 'read') this.#lastReadValues.set(key, outcome.value);
   }
 

@@ -6,6 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
+import { isDefinedName } from '../../raft/machine/machine-name.ts';
 
 /** With fewer than three voters, a quorum needs all of them, so no node could fail. */
 const VOTERS_MIN = 3;
@@ -14,10 +15,14 @@ const TIMEOUT_MS = 5_000;
 
 /** Returns the cluster without its non-members. Throws `no-leader`, or `configuration` if it is unfit for chaos. */
 export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> {
-  if (cluster.machine !== 'kv')
-    throw new RaftError('configuration', `Chaos needs the key-value store, not "${cluster.machine}".`, {
-      suggestions: ['Create another cluster in a new directory: --dir DIR --base-port 0'],
-    });
+  if (cluster.machine !== 'kv' && !isDefinedName(cluster.machine))
+    throw new RaftError(
+      'configuration',
+      `Chaos needs the key-value store or a defined machine, not "${cluster.machine}".`,
+      {
+        suggestions: ['Create another cluster in a new directory: --dir DIR --base-port 0'],
+      },
+    );
   const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), TIMEOUT_MS));
   const { voters } = getStableMembership(leader);
   if (voters.length < VOTERS_MIN)

@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, TestCluster } from './cluster-runner.ts';
 
@@ -85,4 +87,20 @@ it('chaos reports an acknowledged write that is gone, also after Ctrl-C', async 
     writes: { lost: [key] },
     violation: { kind: 'safety' },
   });
+});
+
+it('chaos passes a defined machine, and catches a version of it that is not deterministic', async () => {
+  await using own = await TestCluster.create();
+  const file = resolve('test/fixtures/machines/queue.js');
+  const randomFile = `${own.dir}-random.mjs`;
+  writeFileSync(randomFile, readFileSync(file, 'utf8').replace('next, payload)', 'next, Math.random())'));
+  await own.run('cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--machine', file);
+
+  const passed = await own.run('chaos', '--duration', '1');
+  const failed = await own.run('chaos', '--duration', '1', '--machine', randomFile);
+  const refused = await own.run('chaos', '--machine', 'kv');
+
+  expect([passed.code, passed.stdout]).toEqual([0, expect.stringMatching(/add: [1-9].*Checked by a replay/s)]);
+  expect([failed.code, failed.stdout]).toEqual([4, expect.stringContaining('differs from a replay')]);
+  expect(refused.stderr).toContain('runs the machine "queue", not the key-value store');
 });

@@ -1,0 +1,115 @@
+import { fetchClusterView } from '../../client/admin/cluster-view.ts';
+import { createClient } from '../../client/client.ts';
+import { fetchSnapshotFromServers } from '../../client/fetch-snapshot.ts';
+import { NodeProbe } from '../../client/node-probe.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
+import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
+import { BackupSource } from '../../operate/backup/source.ts';
+import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import type { Entry } from '../../raft/model/entry.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { type CommandVerdict, checkCommands, type SentCommand } from '../check/command-replay.ts';
+import { CommandSampler, TRIAL_COMMAND_COUNT } from '../check/command-sampler.ts';
+import { type ChaosClientOptions, NOT_APPLIED_CODES, REQUEST_TIMEOUT_MS } from './client.ts';
+
+const LOG_POLL_MS = 500;
+const PAUSE_MS_MAX = 20;
+const READ_TIMEOUT_MS = 60_000;
+
+/** Sends random commands of a defined machine, and collects the log and the snapshots that `checkCommands` needs. */
+export class MachineWorkload {
+  readonly sent: SentCommand[] = [];
+  readonly sampler: CommandSampler;
+  readonly #cluster: Cluster;
+  readonly #type: MachineType;
+  readonly #start: Snapshot;
+  readonly #entries: Entry[] = [];
+  #highestIndex = 0;
+
+  /** Errors: `usage` if no command can be drawn, and those of reading a snapshot. */
+  static async create(cluster: Cluster, type: MachineType): Promise<MachineWorkload> {
+    return new MachineWorkload(cluster, type, await fetchSnapshot(cluster, toTargetCluster(cluster).servers));
+  }
+
+  private constructor(cluster: Cluster, type: MachineType, start: Snapshot) {
+    const definition = requirePresent(type.definition, 'a defined machine');
+    // A mistake in the file must show before the first fault.
+    const trialSampler = new CommandSampler(definition);
+    for (let i = 0; i < TRIAL_COMMAND_COUNT; i++) trialSampler.draw(Math.random);
+    type.create().restore?.(decodeSessionSnapshot(start.state).machineSnapshot, start.info.index);
+    this.sampler = new CommandSampler(definition);
+    this.#cluster = cluster;
+    this.#type = type;
+    this.#start = start;
+  }
+
+  async runClient(options: ChaosClientOptions, signal: AbortSignal): Promise<void> {
+    const { servers, credentials, clientNumber } = options;
+    const client = createClient({ servers, credentials, timeoutMs: REQUEST_TIMEOUT_MS });
+    try {
+      while (!signal.aborted) {
+        const command = this.sampler.draw(Math.random);
+        const call = { client: clientNumber, command: decodeUtf8(command), after: this.#highestIndex };
+        const result = await client.command(command).catch(toRaftError);
+        if (!(result instanceof RaftError)) {
+          this.sent.push({ ...call, result: { index: result.index, response: decodeUtf8(result.response) } });
+          this.#highestIndex = Math.max(this.#highestIndex, result.index);
+          this.sampler.countResponse(command, result.response);
+          options.onResponse('put');
+        } else if (!NOT_APPLIED_CODES.has(result.code)) this.sent.push({ ...call, result: null });
+        await sleep(Math.random() * PAUSE_MS_MAX, signal);
+      }
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Copies the log while the faults last, because snapshots replace it. `check` reports an error that persists. */
+  async followLog(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#readLog(0).catch(() => {});
+      await sleep(LOG_POLL_MS, signal);
+    }
+  }
+
+  async check(): Promise<CommandVerdict> {
+    const { nodes, credentials } = this.#cluster;
+    const ends = new Map<string, Snapshot>();
+    for (const { name, url } of nodes) ends.set(name, await fetchSnapshot(this.#cluster, [url]));
+    await this.#readLog(Math.max(...Array.from(ends.values(), ({ info }) => info.index)));
+    const verdict = checkCommands(this.#type, { start: this.#start, entries: this.#entries, sent: this.sent, ends });
+    const probe = new NodeProbe(credentials);
+    let { problem } = verdict;
+    for (const { name, url } of nodes) {
+      const result = await probe.fetchReport(url, { timeoutMs: READ_TIMEOUT_MS });
+      if (result.type !== 'report') throw new RaftError('unreachable', `${name} gives no report: ${result.reason}.`);
+      if (result.report.stats.differences.length > 0) problem ??= `${name} reports that a peer has another state.`;
+    }
+    return { ...verdict, problem };
+  }
+
+  /** Reads at least one page, and up to `throughIndex`. */
+  async #readLog(throughIndex: number): Promise<void> {
+    const target = toTargetCluster(this.#cluster);
+    const source = new BackupSource(target, await fetchClusterView(target, 0));
+    const getLastIndex = () => this.#start.info.index + this.#entries.length;
+    try {
+      do for (const entry of (await source.readPage(getLastIndex() + 1)).entries) this.#entries.push(entry);
+      while (getLastIndex() < throughIndex);
+    } finally {
+      source.close();
+    }
+  }
+}
+
+async function fetchSnapshot(cluster: Cluster, servers: readonly string[]): Promise<Snapshot> {
+  const chunks = fetchSnapshotFromServers(servers, cluster, READ_TIMEOUT_MS);
+  const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
+  return requirePresent(snapshot, 'an intact snapshot');
+}

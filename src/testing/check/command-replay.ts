@@ -1,0 +1,96 @@
+import { areBytesEqual, concatBytes, decodeUtf8 } from '../../lib/bytes.ts';
+import type { MachineType } from '../../raft/create-machine.ts';
+import { SessionMachine } from '../../raft/machine/session-machine.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { decodePayload, type Entry } from '../../raft/model/entry.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+
+/** A command of a client. Commands that certainly had no effect are not recorded. */
+export interface SentCommand {
+  readonly client: number;
+  readonly command: string;
+  /** The highest index that any client had been told when this command was sent. */
+  readonly after: number;
+  /** Null if no response arrived. */
+  readonly result: { readonly index: number; readonly response: string } | null;
+}
+
+export interface CommandEvidence {
+  /** The state before the first command, and the committed entries after it. */
+  readonly start: Snapshot;
+  readonly entries: readonly Entry[];
+  readonly sent: readonly SentCommand[];
+  /** The last snapshot of each node, by its name. */
+  readonly ends: ReadonlyMap<string, Snapshot>;
+}
+
+export interface CommandVerdict {
+  /** The acknowledged commands that the log does not apply at their index. */
+  readonly lost: readonly string[];
+  /** Whether the log explains all results of the clients. */
+  readonly isLinearizable: boolean;
+  readonly problem: string | undefined;
+}
+
+/** Replays the log on a new machine, and compares it with what the clients were told and what the nodes have. */
+export function checkCommands(type: MachineType, evidence: CommandEvidence): CommandVerdict {
+  const { applied, differingNodes } = replayCommands(type, evidence);
+  const lost: string[] = [];
+  const sessions = new Set<string>();
+  const unansweredCounts = new Map<string, number>();
+  let problem: string | undefined;
+  for (const { command, after, result } of evidence.sent) {
+    const replayed = result === null ? undefined : applied.get(result.index);
+    if (result === null) unansweredCounts.set(command, (unansweredCounts.get(command) ?? 0) + 1);
+    else if (replayed?.command !== command) lost.push(`${command} at index ${result.index}`);
+    else {
+      // An entry explains only one acknowledgement.
+      applied.delete(result.index);
+      sessions.add(replayed.session);
+      if (replayed.response !== result.response)
+        problem ??= `${command} at index ${result.index} got ${result.response}, but ${replayed.response} in a replay.`;
+      if (result.index <= after) problem ??= `${command} has index ${result.index}, but was sent after entry ${after}.`;
+    }
+  }
+  for (const [index, { command, session }] of applied) {
+    // Other programs may use the cluster meanwhile.
+    if (!sessions.has(session)) continue;
+    const unansweredCount = unansweredCounts.get(command) ?? 0;
+    if (unansweredCount === 0) problem ??= `${command} is applied more often than it was sent, also at index ${index}.`;
+    unansweredCounts.set(command, unansweredCount - 1);
+  }
+  if (lost.length > 0) problem = 'Acknowledged commands are missing.';
+  const isLinearizable = problem === undefined;
+  if (differingNodes.length > 0)
+    problem ??= `The state of ${differingNodes.join(', ')} differs from a replay of the log.`;
+  return { lost, isLinearizable, problem };
+}
+
+function replayCommands(type: MachineType, { start, entries, ends }: CommandEvidence) {
+  const machine = new SessionMachine(type.create());
+  const applied = new Map<number, Record<'command' | 'response' | 'session', string>>();
+  const differingNodes = new Set(ends.keys());
+  const compareNodes = (index: number) => {
+    for (const [name, { info, state }] of ends) {
+      if (info.index !== index) continue;
+      const replayedState = concatBytes([...(machine.listLiveChunks() ?? [])]);
+      if (areBytesEqual(decodeSessionSnapshot(state).machineSnapshot, replayedState)) differingNodes.delete(name);
+    }
+  };
+  machine.restore(start.state, start.info.index);
+  compareNodes(start.info.index);
+  for (const entry of entries) {
+    const payload = decodePayload(entry.command);
+    if (payload.kind === 'command') machine.apply(entry.index, payload.command, 0, payload.timeMs);
+    if (payload.kind === 'session') {
+      const result = machine.applyInSession(entry, payload, 0, 'timeMs' in payload ? payload.timeMs : 0);
+      // A retry has the index of the first attempt.
+      if (result.type === 'answered' && result.index === entry.index) {
+        const [command, response] = [decodeUtf8(payload.command), decodeUtf8(result.response)];
+        applied.set(entry.index, { command, response, session: payload.place.session });
+      }
+    }
+    compareNodes(entry.index);
+  }
+  return { applied, differingNodes: [...differingNodes] };
+}
