@@ -22,8 +22,6 @@ import type {
 import type { Applier } from '../applier.ts';
 import { findKnownIncarnation } from '../membership.ts';
 
-/** Logged when a node learns that it runs on lost or older data, and again at each later start. */
-
 export function buildServerStatus(server: {
   readonly name: string;
   readonly core: CoreState;
@@ -161,6 +159,7 @@ function formatIds(members: readonly Member[]): string {
   return members.map(({ id }) => id).join(', ');
 }
 
+/** Logged when a node learns that it runs on lost or older data, and again at each later start. */
 export function describeOutdatedData(dataDir = 'DIR'): string {
   return (
     'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
