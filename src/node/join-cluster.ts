@@ -113,7 +113,7 @@ async function retryJoin(joiner: ClusterJoiner, context: JoinContext): Promise<J
       return await joiner.tryOnce();
     } catch (error) {
       if (!isTransientError(error) || context.hasStopped()) throw error;
-      if (error.code === 'unreachable' && !hasWarned) {
+      if ((error.code === 'unreachable' || error.code === 'no-leader') && !hasWarned) {
         context.logger.warn(`${error.message} This node keeps trying to join.`);
         hasWarned = true;
       }

@@ -79,7 +79,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     createMachine: type.create,
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
-  const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options.keepDamaged === true);
+  const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options);
   const url = settings.advertise ?? getCurrent().url;
   const caller = new LocalCaller(() => getCurrent().server);
   const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
@@ -119,8 +119,11 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
 }
 
 /** Runs the node in the background, and waits until it has started and joined. */
-async function launch(options: NodeOptions, leadership: Leadership, keepsDamagedData: boolean) {
+async function launch(options: NodeOptions, leadership: Leadership, { keepDamaged, signal }: StartNodeOptions) {
   const stopController = new AbortController();
+  const requestStop = () => stopController.abort();
+  if (signal?.aborted === true) requestStop();
+  signal?.addEventListener('abort', requestStop);
   let current: RunningNode | undefined;
   let onReady = (): void => {};
   const ready = new Promise<undefined>((resolve) => {
@@ -128,7 +131,7 @@ async function launch(options: NodeOptions, leadership: Leadership, keepsDamaged
   });
   const ended = runNode(options, {
     signal: stopController.signal,
-    keepsDamagedData,
+    keepsDamagedData: keepDamaged === true,
     onStarted: (node) => {
       current = node;
       node.joined.then(onReady, () => {});
@@ -136,8 +139,10 @@ async function launch(options: NodeOptions, leadership: Leadership, keepsDamaged
     },
   });
   const failure = await Promise.race([ready, ended]);
-  if (failure instanceof RaftError) throw failure;
-  return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop: () => stopController.abort() };
+  signal?.removeEventListener('abort', requestStop);
+  if (failure !== undefined || stopController.signal.aborted)
+    throw (await ended) ?? new RaftError('stopping', 'The start of the node was cancelled.');
+  return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop };
 }
 
 const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };

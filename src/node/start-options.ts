@@ -60,6 +60,8 @@ export interface StartNodeOptions {
   readonly heartbeatMs?: number | undefined;
   /** If the data is damaged, stop with `damaged`. By default, the node copies it again from the others. */
   readonly keepDamaged?: boolean | undefined;
+  /** Cancels the start, which otherwise waits as long as the cluster in `join` has no leader. */
+  readonly signal?: AbortSignal | undefined;
   /** Default: warnings go to standard error. */
   readonly logger?: Logger | undefined;
   /** Called if the node stops by itself with an error. Default: logs it, and exits unless the program reads `stopped`. */

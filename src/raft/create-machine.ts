@@ -34,15 +34,14 @@ export function getBuiltInType(name: string): MachineType {
   return { name, create: () => createBuiltInMachine(name) };
 }
 
-/** Throws `usage` if the definition is invalid, or if its initial state is shared or cannot be stored. */
+/** Throws `usage` if the definition is invalid, or if its initial state cannot be stored. */
 export function toDefinedType(definition: unknown): MachineType {
   assertDefinition(definition);
   const create = () => new DefinedMachine(definition);
   try {
-    const machine = create();
-    if (typeof machine.state !== 'object' || machine.state === null || machine.state === definition.state())
-      throw new Error('It must return a new object each time, which the commands change in place.');
-    Array.from(machine.snapshot());
+    const { state } = create();
+    if (typeof state !== 'object' || state === null)
+      throw new Error('It must return an object, which the commands change in place.');
   } catch (error) {
     const message = `state() of the machine "${definition.name}" is unusable: ${getErrorMessage(error)}`;
     throw new RaftError('usage', message, { cause: error });

@@ -104,6 +104,27 @@ describe('a defined machine', () => {
     expect(reason).toEqual(failure('configuration', 'lacks a command that the log has enabled: clear'));
   });
 
+  it('can be cancelled while the cluster that it joins has no leader', async () => {
+    const { getOptions } = await planCluster(2);
+    await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
+    const cancel = new AbortController();
+    const logger = { info: () => {}, warn: (text: string) => text.endsWith('trying to join.') && cancel.abort() };
+    const starting = startNode({ machine: queue, ...getOptions(2), logger, signal: cancel.signal });
+    await expect(starting).rejects.toEqual(failure('stopping', 'was cancelled'));
+  });
+
+  it('still gives its log to a backup if its state cannot be stored', async () => {
+    const users = defineMachine({
+      name: 'users',
+      state: (): Record<string, object> => ({}),
+      commands: { add: (state, name: string) => void Reflect.set(state, name, {}) },
+    });
+    const node = await stopAfterTest(startNode({ machine: users, ...(await planCluster(1)).getOptions(0) }));
+    await node.commands.add('__proto__', PATIENT);
+    expect(await (await fetch(`${node.url}/raft/snapshot`)).text()).toContain('`__proto__` used as a key');
+    expect((await fetch(`${node.url}/raft/log?from=1`)).status).toBe(200);
+  });
+
   it('heals a damaged log by itself', async () => {
     const { nodes, first, getOptions, start } = await startQueue(3);
     for (const job of ['needle', 'b', 'c']) await first.commands.add(job, PATIENT);

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
@@ -15,9 +16,11 @@ import {
   parseEnablement,
   parseInput,
 } from './protocol.ts';
+import { buildState, generateTokens } from './state-tokens.ts';
 
 /** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only its message can tell. */
-const RESOURCE_ERROR_PATTERN = /call stack size|allocation failed|Invalid string length|maximum size exceeded/;
+const RESOURCE_ERROR_PATTERN =
+  /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
 
 /** The longest `MACHINE.NAME` of a command, and the blank after it. */
 const CALL_HEAD_BYTES = 130;
@@ -33,7 +36,8 @@ export class DefinedMachine implements BuiltInMachine {
 
   constructor(definition: UntypedDefinition) {
     this.#definition = definition;
-    this.#state = definition.state();
+    // A copy shares no constant of the module with another node, and is what a snapshot of it would restore.
+    this.#state = buildState(generateTokens(definition.state()));
     this[MACHINE_NAME] = definition.name;
     this[COMMAND_SET] = {
       names: Object.keys(definition.commands),
@@ -66,7 +70,9 @@ export class DefinedMachine implements BuiltInMachine {
     if (call?.machineName !== this.#definition.name) return this.#applyEnablement(index, text, call);
     const handler = findOwnValue(this.#definition.commands, call.name);
     if (handler === undefined) throw this.#createMissingCommandsError([call.name]);
-    return runHandler(() => handler(this.#state, parseInput(call), { index, now: this.#nowMs }));
+    // The input was checked before it entered the log. If it fails here, that is this node's fault, and must stop it.
+    const input = parseInput(call);
+    return runHandler(() => handler(this.#state, input, { index, now: this.#nowMs }));
   }
 
   query(query: Uint8Array): Uint8Array {
@@ -153,9 +159,10 @@ function runHandler(handle: () => unknown): Uint8Array {
     if (result instanceof Promise) result.catch(() => {});
     return encodeResult(result);
   } catch (error) {
-    const { name, code } = Object(error);
-    const isResourceError = name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(getErrorMessage(error));
-    if (isResourceError || code === 'ERR_MEMORY_ALLOCATION_FAILED') throw error;
+    // Only a real error counts: a thrown object may have been built from a client's input.
+    const { name, message, code } = Object(types.isNativeError(error) && error);
+    if ((name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(message)) || code === 'ERR_MEMORY_ALLOCATION_FAILED')
+      throw error;
     return encodeThrown(error);
   }
 }

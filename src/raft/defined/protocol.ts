@@ -2,7 +2,7 @@
 // response is JSON, with the same `ok` and `error` as that of the key-value store.
 
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
-import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { formatValue, parseValue } from './value-json.ts';
 
 /** A command or query. */
@@ -53,9 +53,10 @@ export function encodeResult(result: unknown): Uint8Array {
 }
 
 export function encodeThrown(thrown: unknown): Uint8Array {
-  const { name, code } = Object(thrown);
+  // `String(thrown)` could itself throw, or call code of the user.
+  const { name, code, message = typeof thrown === 'object' ? undefined : String(thrown) } = Object(thrown);
   const error = {
-    message: getErrorMessage(thrown),
+    message: typeof message === 'string' ? message : 'The handler threw an object without a message.',
     name: typeof name === 'string' ? name : undefined,
     code: typeof code === 'string' ? code : undefined,
   };

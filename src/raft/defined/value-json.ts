@@ -74,9 +74,9 @@ function fromTaggedJson(json: unknown, depth: number): unknown {
   const [content] = Object.values(json);
   switch (findTag(json)) {
     case '$number':
-      return Number(content);
+      return Number(requireText(content));
     case '$bigint':
-      return BigInt(content);
+      return BigInt(requireText(content));
     case '$undefined':
       return undefined;
     case '$map':
@@ -84,14 +84,20 @@ function fromTaggedJson(json: unknown, depth: number): unknown {
     case '$set':
       return new Set(content.map(convert));
     case '$date':
-      return parseDate(content);
+      return parseDate(content === null ? null : requireText(content));
     case '$bytes':
-      return Buffer.from(content.trim(), 'base64');
+      return Buffer.from(requireText(content), 'base64');
     case '$object':
       return Object.fromEntries(content.map(convertPair));
     case undefined:
       return Object.fromEntries(Object.entries(json).map(convertPair));
   }
+}
+
+/** Converting a nested array to text would recurse without a limit. */
+function requireText(content: unknown): string {
+  if (typeof content !== 'string') throw new TypeError('The content of a tag is not a string');
+  return content;
 }
 
 /** Accepts only the form of `Date.toJSON`. Other forms depend on a node's time zone or version. */
@@ -133,6 +139,11 @@ export function classifyObject(value: NonNullable<unknown>): ObjectKind {
   const className = prototype.constructor?.name;
   const [namedKind, isGenuine] = KINDS_BY_CLASS_NAME.get(className) ?? [];
   if (namedKind !== undefined && isGenuine?.(value) === true) return namedKind;
+  if (className === 'Object')
+    throw new RaftError(
+      'bad-request',
+      'An object with its own prototype cannot be stored. Was `__proto__` used as a key?',
+    );
   throw new RaftError(
     'bad-request',
     `A value of type ${className} cannot be stored. Use JSON values, undefined, Map, Set, bigint, Date or bytes.`,

@@ -336,7 +336,7 @@ function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void
 /** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
 async function readCommittedPage({ core, applier, machine, store }: LogPageDeps, from: LogIndex): Promise<LogPage> {
   const { lastApplied } = applier;
-  const hashAtLastApplied = from > lastApplied ? undefined : machine.hash();
+  const hashAtLastApplied = from > lastApplied ? undefined : tryHash(machine);
   const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
   const entries: Entry[] = [];
   let nextIndex: number = from;
@@ -357,4 +357,13 @@ async function readCommittedPage({ core, applier, machine, store }: LogPageDeps,
     throw new RaftError('compacted', `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`);
   // The hash is of the state at `lastApplied`, so only the page that ends there carries it.
   return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
+}
+
+/** A state that cannot be encoded has no hash. A backup must still get the entries, which are then its only copy. */
+function tryHash(machine: LogPageDeps['machine']): number | undefined {
+  try {
+    return machine.hash();
+  } catch {
+    return undefined;
+  }
 }

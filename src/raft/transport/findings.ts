@@ -3,6 +3,7 @@
 // handshake header of each message.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Finding, FindingBasis } from '../core/inputs.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { Member, VoterGroups } from '../model/configuration.ts';
@@ -86,9 +87,9 @@ export class DataFindings {
 }
 
 /** Returns the warning that an initial member logs about a deferred `replaced` finding. */
-export function describeDeferredFinding(peerId: NodeId): string {
+export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string {
   return (
     `An unknown node with id ${peerId} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
-    'Otherwise this node has lost its data: raft node rejoin --data-dir DIR'
+    `Otherwise this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
   );
 }

@@ -122,7 +122,7 @@ export class PeerTransport implements Transport {
       isSoleQuorum: () => options.isQuorum((voterId) => voterId === self.id),
       // Warn only if this node is an initial member, which its null `incarnation` in the configuration shows.
       onDeferred: (reporterId) =>
-        this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId)),
+        this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId, options.dataDir)),
     });
     const greet: Greet = (to, onReply) =>
       this.#sendOnWire(to, this.#buildWireMessage(null), ({ hello }) => onReply(hello));

@@ -31,6 +31,17 @@ describe('a command', () => {
     expect(() => apply('m.recurse')).toThrow('so the node stopped');
   });
 
+  it.each(['"call stack size"', '{"toString":1}', '{"name":"RangeError","message":"Invalid string length"}'])(
+    'that throws its input %s does not stop the node',
+    (input) => {
+      const fail = (_state: object, value: unknown) => {
+        throw typeof value === 'string' ? new RangeError(`Unknown: ${value}`) : value;
+      };
+      const { machine } = start({ name: 'm', state: () => ({}), commands: { fail } });
+      expect(decodeUtf8(machine.apply(logIndex(7), encodeUtf8(`m.fail ${input}`)))).toContain('"ok":false');
+    },
+  );
+
   it('never sees the time go back, also after a snapshot', () => {
     const [first, second] = [start(queue), start(queue)];
     first.apply('queue.stamp', 900);
@@ -84,13 +95,18 @@ describe('data of another machine or version', () => {
   });
 });
 
-const sharedState = {};
+it('shares no part of its initial state with another node in the process', () => {
+  const initial = { next: 1, jobs: new Map() };
+  const definition = { ...queue, state: () => ({ ...initial }) };
+  start(definition).apply('queue.add "mail"');
+  expect(initial.jobs.size).toBe(0);
+});
 
 it.each([
   [{ name: 'kv' }, 'is reserved'],
   [{ name: 'my queue' }, 'must begin with a letter'],
   [{ state: {} }, 'state must be a function'],
-  [{ state: () => sharedState }, 'a new object each time'],
+  [{ state: () => 0 }, 'must return an object'],
   [{ state: () => ({ pattern: /a/ }) }, 'type RegExp cannot be stored'],
   [{ commands: { async add() {} } }, 'add is async'],
   [{ schemas: { ad: {} } }, 'not a command'],

@@ -35,9 +35,15 @@ describe('inputs and results', () => {
     expect(parseValue(text)).toEqual(value);
   });
 
-  it.each(['mail', '{"$map":1}', '{"$bigint":"x"}', '{"$date":"2030-01-31 12:00"}', '['.repeat(500) + ']'.repeat(500)])(
-    'refuse %.30s',
-    (text) => expect(() => parseValue(text)).toThrow(expect.objectContaining({ code: 'bad-request' })),
+  it.each([
+    'mail',
+    '{"$map":1}',
+    '{"$number":[[1]]}',
+    '{"$bigint":"x"}',
+    '{"$date":"2030-01-31 12:00"}',
+    '['.repeat(500) + ']'.repeat(500),
+  ])('refuse %.30s', (text) =>
+    expect(() => parseValue(text)).toThrow(expect.objectContaining({ code: 'bad-request' })),
   );
 
   it('refuse what would not come back', () => {
