@@ -1,11 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
-import { parseEnablement } from '../raft/defined/protocol.ts';
+import { findLogOwner } from '../raft/defined/protocol.ts';
 import {
   describeMachine,
   isDefinedName,
@@ -116,11 +115,10 @@ export async function requireOwnLog({ store, recovered }: OpenedStore, machine: 
     .map(({ command }) => decodePayload(command))
     .find((payload) => payload.kind === 'command' || payload.kind === 'session');
   if (firstCommand === undefined) return;
-  // The first command in the log of a defined machine enables the others.
-  const owner = parseEnablement(decodeUtf8(firstCommand.command))?.machineName;
-  if (owner === undefined ? !isDefinedName(machine) : owner === machine) return;
+  const owner = findLogOwner(firstCommand.command) ?? UNNAMED_MACHINE;
+  if (owner === machine || (owner === UNNAMED_MACHINE && !isDefinedName(machine))) return;
   throw new WrongMachineError(
-    `The log of this node was written for ${describeMachine(owner ?? UNNAMED_MACHINE)}, not for ${describeMachine(machine)}.`,
-    suggestMachine(owner ?? UNNAMED_MACHINE),
+    `The log of this node was written for ${describeMachine(owner)}, not for ${describeMachine(machine)}.`,
+    suggestMachine(owner),
   );
 }

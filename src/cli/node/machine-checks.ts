@@ -6,16 +6,8 @@ import {
   requireMachineArgument,
   requireSameMachine,
 } from '../../operate/local/cluster-machine.ts';
-import {
-  CUSTOM_MACHINE,
-  describeMachine,
-  findSnapshotMachine,
-  isBuiltInName,
-  isDefinedName,
-  UNNAMED_MACHINE,
-  WrongMachineError,
-} from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { canOwnSnapshot, describeMachine, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { loadMachine } from '../flags/machine-flag.ts';
 
@@ -36,11 +28,9 @@ export async function requireLoadableMachine(
 }
 
 /** Throws `configuration` if `machine` cannot start from the snapshot. */
-export function requireRestorable({ state }: Snapshot, machine: string): void {
-  const owner = findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? UNNAMED_MACHINE;
-  if (owner === machine || (machine === 'echo' && owner === UNNAMED_MACHINE)) return;
-  // A plain machine has its own format, or wraps the key-value store.
-  if (machine === CUSTOM_MACHINE && !isDefinedName(owner)) return;
+export function requireRestorable(snapshot: Snapshot, machine: string): void {
+  const owner = getSnapshotOwner(snapshot);
+  if (canOwnSnapshot(machine, owner)) return;
   throw new WrongMachineError(
     `The state to restore is of ${describeMachine(owner)}, not of ${describeMachine(machine)}. Nothing was created.`,
     [`Name its machine: --machine ${isBuiltInName(owner) ? owner : 'FILE'}`],

@@ -22,6 +22,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { MachineNeededError } from '../../operate/backup/files.ts';
 import {
   buildRestoreTransaction,
   compareKeys,
@@ -29,7 +30,7 @@ import {
   type KeyComparison,
   sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
-import { getSnapshotOwner, MachineNeededError } from '../../operate/backup/snapshot-machine.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 

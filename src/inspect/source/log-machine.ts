@@ -2,21 +2,18 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decodeUtf8 } from '../../lib/bytes.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { computeJsonChecksum } from '../../logfmt/json-file.ts';
-import { parseEnablement } from '../../raft/defined/protocol.ts';
+import { findLogOwner } from '../../raft/defined/protocol.ts';
 import {
-  CUSTOM_MACHINE,
   canMachinesMix,
   describeMachine,
-  findSnapshotMachine,
   isBuiltInName,
-  isDefinedName,
+  isUserMachine,
   UNNAMED_MACHINE,
   WrongMachineError,
 } from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
@@ -27,9 +24,8 @@ import { readLog } from './read-log.ts';
 export async function requireLogMachine(location: LogLocation, name = 'kv', snapshot?: Snapshot): Promise<void> {
   const owner = (await readSavedMachine(location)) ?? (await findMachineInData(location, snapshot));
   if (owner === undefined || canMachinesMix(owner, name)) return;
-  const needsFile = owner === CUSTOM_MACHINE || isDefinedName(owner);
   // Replayed as the key-value store, the log of `echo` has the keys that its commands would write.
-  if (name === 'kv' && !needsFile) return;
+  if (name === 'kv' && !isUserMachine(owner)) return;
   const problem = `${location.path} is a log of ${describeMachine(owner)}`;
   if (name === 'kv')
     throw new WrongMachineError(`${problem}, not of the key-value store, so its state needs --machine FILE.`, [
@@ -49,10 +45,9 @@ async function readSavedMachine(location: LogLocation): Promise<string | undefin
   return checksum === computeJsonChecksum(settings) ? settings.machine : undefined;
 }
 
-/** Returns undefined if there is no command yet. The first command of a defined machine is always an enablement. */
+/** Returns undefined if there is no command yet. */
 async function findMachineInData(location: LogLocation, snapshot: Snapshot | undefined): Promise<string | undefined> {
-  if (snapshot !== undefined)
-    return findSnapshotMachine(decodeSessionSnapshot(snapshot.state).machineSnapshot) ?? UNNAMED_MACHINE;
+  if (snapshot !== undefined) return getSnapshotOwner(snapshot);
   let nextIndex = 1n;
   for await (const { item } of readLog(location)) {
     // The replay reports damage, and a log that lacks its first entries.
@@ -60,7 +55,7 @@ async function findMachineInData(location: LogLocation, snapshot: Snapshot | und
     const payload = decodePayload(item.frame.command);
     if (!('command' in payload)) continue;
     if (parseKvPayload(payload) !== null) return 'kv';
-    return parseEnablement(decodeUtf8(payload.command))?.machineName ?? UNNAMED_MACHINE;
+    return findLogOwner(payload.command) ?? UNNAMED_MACHINE;
   }
   return undefined;
 }

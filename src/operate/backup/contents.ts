@@ -1,9 +1,9 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { type BackupListing, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
 import { readBackupSnapshot, readEntriesHeader, returnIfDamaged } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
-import { getSnapshotOwner } from './snapshot-machine.ts';
 
 export interface RestorePoint {
   readonly index: number;

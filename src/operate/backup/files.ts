@@ -14,6 +14,8 @@ import { createReadError, createWriteError, getSystemErrorCode } from '../../lib
 import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
+import { describeMachine } from '../../raft/machine/machine-name.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
@@ -221,4 +223,17 @@ function rethrowAsReadError({ path }: { readonly path: string }): (cause: unknow
   return (cause) => {
     throw cause instanceof RaftError ? cause : createReadError(path, cause);
   };
+}
+
+/** Entries would have to be applied to `snapshot`, but the code of its machine was not given. */
+export class MachineNeededError extends RaftError {
+  readonly snapshot: Snapshot;
+
+  constructor(snapshot: Snapshot) {
+    const owner = describeMachine(getSnapshotOwner(snapshot));
+    super('unsupported', `This backup is of ${owner}. Without --machine FILE, only its snapshots can be restored.`, {
+      suggestions: [`Add --machine FILE, or take the nearest snapshot: --index ${snapshot.info.index}`],
+    });
+    this.snapshot = snapshot;
+  }
 }

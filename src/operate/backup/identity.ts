@@ -4,10 +4,10 @@ import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { canMachinesMix, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { canMachinesMix, canOwnSnapshot, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
-import { canOwnSnapshot, getSnapshotOwner } from './snapshot-machine.ts';
 
 const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 

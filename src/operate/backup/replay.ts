@@ -2,13 +2,13 @@ import { Replay } from '../../inspect/replay/replay.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { canOwnSnapshot, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { decodeSessionSnapshot, getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
-import { createDamagedFileError, type EntryBatch, getEntryTimeMs } from './files.ts';
-import { getSnapshotOwner, MachineNeededError, requireSnapshotOwner } from './snapshot-machine.ts';
+import { createDamagedFileError, type EntryBatch, getEntryTimeMs, MachineNeededError } from './files.ts';
 
 const MACHINE_MISMATCH_HINT = '. The machine of --machine may differ from that of the nodes, or not be deterministic';
 
@@ -110,4 +110,16 @@ export class BackupReplay {
     const state = this.#replay.serializeState();
     return { info: { ...this.#info, level: this.#replay.level }, state, bytes: state.length };
   }
+}
+
+/** Throws `configuration` if the snapshot is not of this machine. */
+function requireSnapshotOwner(snapshot: Snapshot, machine: MachineType): void {
+  const owner = getSnapshotOwner(snapshot);
+  if (!canOwnSnapshot(machine.name, owner))
+    throw new WrongMachineError(
+      `The snapshot is of ${describeMachine(owner)}, not of ${describeMachine(machine.name)}.`,
+      [owner === 'kv' ? 'Omit --machine.' : 'Give the file of that machine: --machine FILE'],
+    );
+  if (machine.create().restore === undefined)
+    throw new WrongMachineError('The machine of --machine has no restore(), so it cannot load a snapshot.');
 }

@@ -9,11 +9,10 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { decodeSessionSnapshot, getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { TargetCluster } from '../target-cluster.ts';
-import { getSnapshotOwner } from './snapshot-machine.ts';
 
 /** A key whose value differs between the cluster (`now`) and a snapshot (`restored`). Null means absent. */
 export interface KeyDifference {

@@ -1,5 +1,6 @@
 import type { RaftError } from '../../lib/errors.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { type BackupContents, type RestorePoint, toRestorePoint } from './contents.ts';
 import {
   type BackupListing,
@@ -12,7 +13,6 @@ import {
 import { createDamagedFileError, readBackupSnapshot, readEntriesFile, returnIfDamagedOrMissing } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 import { BackupReplay } from './replay.ts';
-import { getSnapshotOwner } from './snapshot-machine.ts';
 
 /** The output of `raft backup verify --json`. `ranges` contains only what could be replayed. */
 export interface BackupVerifyResult extends BackupContents {

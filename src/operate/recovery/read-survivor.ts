@@ -9,7 +9,6 @@ import {
   loadSnapshot,
   verifySnapshotFile,
 } from '../../inspect/source/snapshot-file.ts';
-import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -19,12 +18,12 @@ import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
 import { type Decoded, decodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
-import { parseEnablement } from '../../raft/defined/protocol.ts';
+import { findLogOwner } from '../../raft/defined/protocol.ts';
+import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { getSnapshotOwner } from '../backup/snapshot-machine.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
@@ -119,11 +118,10 @@ async function findMachineName(
   if (settings !== undefined) return settings.machine;
   const snapshot = snapshotPath === undefined ? undefined : await loadSnapshot(snapshotPath);
   if (snapshot !== undefined) return getSnapshotOwner(snapshot);
-  // The first command in the log of a defined machine enables its commands.
   for await (const { item } of location === undefined ? [] : readLog(location)) {
     const payload = item.type === 'problem' ? undefined : decodePayload(item.frame.command);
     if (payload?.kind === 'session') break;
-    if (payload?.kind === 'command') return parseEnablement(decodeUtf8(payload.command))?.machineName;
+    if (payload?.kind === 'command') return findLogOwner(payload.command);
   }
   return undefined;
 }

@@ -47,6 +47,11 @@ export function parseEnablement(text: string): Enablement | undefined {
   return machineName === undefined || names === undefined ? undefined : { machineName, names: names.split(' ') };
 }
 
+/** Returns the defined machine that wrote a log, if any. Its first command is always an enablement, which names it. */
+export function findLogOwner(firstCommand: Uint8Array): string | undefined {
+  return parseEnablement(decodeUtf8(firstCommand))?.machineName;
+}
+
 /** Throws `bad-request` if the result cannot be encoded. */
 export function encodeResult(result: unknown): Uint8Array {
   return encodeUtf8(result === undefined ? '{"ok":true}' : `{"ok":true,"result":${formatValue(result)}}`);

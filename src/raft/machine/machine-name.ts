@@ -38,6 +38,15 @@ export function canMachinesMix(one: string, other: string): boolean {
   return [one, other].includes(UNNAMED_MACHINE) && !isDefinedName(one) && !isDefinedName(other);
 }
 
+/**
+ * Whether the machine `name` can have written a snapshot of `owner`. A plain machine has its own format, or wraps the
+ * key-value store.
+ */
+export function canOwnSnapshot(name: string, owner: string): boolean {
+  if (isDefinedName(name) || isDefinedName(owner)) return name === owner;
+  return !isBuiltInName(name) || (name === 'kv') === (owner === 'kv');
+}
+
 /** Returns the name of the machine that wrote this state of a snapshot; undefined if the state does not tell. */
 export function findSnapshotMachine(machineSnapshot: Uint8Array): string | undefined {
   const [, builtInName, definedName] =

@@ -181,7 +181,7 @@ export class SessionMachine {
   /** Errors: `damaged`; `configuration` if the snapshot is of another machine. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
     const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
-    requireOwnSnapshot(this.#machine[MACHINE_NAME], machineSnapshot);
+    requireLoadableSnapshot(machineSnapshot, this.#machine[MACHINE_NAME]);
     this.#machine.restore?.(machineSnapshot, index);
     this.#table = new SessionTable(this.#limits, tableState);
     this.#format1Sessions = undefined;
@@ -189,15 +189,13 @@ export class SessionMachine {
 }
 
 /** A user's machine may wrap the key-value store, so a snapshot of that suits every machine but a defined one. */
-function requireOwnSnapshot(machineName: string | undefined, machineSnapshot: Uint8Array): void {
-  const owner = findSnapshotMachine(machineSnapshot);
-  const names = [owner, machineName];
-  if (owner === machineName || !names.some((name) => name !== undefined && isDefinedName(name))) return;
-  const [ownerText, selfText] = names.map((name) => describeMachine(name ?? UNNAMED_MACHINE));
-  throw new WrongMachineError(
-    `The snapshot is of ${ownerText}, not of ${selfText}.`,
-    suggestMachine(owner ?? UNNAMED_MACHINE),
-  );
+function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MACHINE): void {
+  const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
+  if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))
+    throw new WrongMachineError(
+      `The snapshot is of ${describeMachine(owner)}, not of ${describeMachine(name)}.`,
+      suggestMachine(owner),
+    );
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -2,6 +2,8 @@ import { areBytesEqual, concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { logIndex, term } from '../model/brands.ts';
 import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import { findSnapshotMachine, UNNAMED_MACHINE } from './machine-name.ts';
 import type { CachedResponse, SessionRecord, SessionTableState } from './session-table.ts';
 
 /**
@@ -58,6 +60,11 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
   const evictedThroughIndex = logIndex(reader.readUint64());
   const sessions = reader.readList(() => readSession(reader));
   return { tableState: { evictedThroughIndex, sessions }, machineSnapshot: reader.readRest() };
+}
+
+/** Returns the machine that wrote a snapshot: `kv`, a defined machine, or `UNNAMED_MACHINE` if the state has no name. */
+export function getSnapshotOwner({ state }: Snapshot): string {
+  return findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? UNNAMED_MACHINE;
 }
 
 function readSession(reader: SnapshotReader): SessionRecord {
