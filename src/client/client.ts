@@ -19,7 +19,7 @@ import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
 import { encodeKvRequest } from '../raft/kv/protocol.ts';
-import { canMachinesMix, describeMachine, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
+import { canMachinesMix, describeMismatch, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import { LEASE_LEVEL } from '../raft/model/level.ts';
 import { readMembershipRequest, readNodeId, readReservationRequest } from '../raft/request-numbers.ts';
@@ -504,7 +504,7 @@ export function requireMachine(expected: string | undefined, actual: string | un
 
 function createWrongMachineError(expected: string, actual: string): RaftError {
   return new WrongMachineError(
-    `This cluster runs ${describeMachine(actual)}, not ${describeMachine(expected)}. Nothing was sent.`,
+    `This cluster runs ${describeMismatch(actual, expected)}. Nothing was sent.`,
     ['Check the address. raft command and raft query reach any machine.'],
     'bad-request',
   );

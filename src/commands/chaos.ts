@@ -16,7 +16,7 @@ import type { Cluster } from '../operate/local/cluster-format.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
 import { toTargetCluster } from '../operate/target-cluster.ts';
-import { describeMachine, WrongMachineError } from '../raft/machine/machine-name.ts';
+import { describeMachine, describeMismatch, WrongMachineError } from '../raft/machine/machine-name.ts';
 import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
 import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 import { MachineWorkload } from '../testing/chaos/machine-workload.ts';
@@ -143,9 +143,7 @@ async function createMachineWorkload(
     throw createUsageError(`Chaos needs the file of ${describeMachine(cluster.machine)}: add --machine FILE.`);
   const type = await loadMachine(file ?? 'kv');
   if (type.name !== cluster.machine)
-    throw new WrongMachineError(
-      `The cluster runs ${describeMachine(cluster.machine)}, not ${describeMachine(type.name)}.`,
-    );
+    throw new WrongMachineError(`The cluster runs ${describeMismatch(cluster.machine, type.name)}.`);
   return type.definition && (await MachineWorkload.create(cluster, type));
 }
 

@@ -6,7 +6,7 @@ import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../l
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import { findLogOwner } from '../raft/defined/protocol.ts';
 import {
-  describeMachine,
+  describeMismatch,
   isDefinedName,
   suggestMachine,
   UNNAMED_MACHINE,
@@ -118,7 +118,7 @@ export async function requireOwnLog({ store, recovered }: OpenedStore, machine: 
   const owner = findLogOwner(firstCommand.command) ?? UNNAMED_MACHINE;
   if (owner === machine || (owner === UNNAMED_MACHINE && !isDefinedName(machine))) return;
   throw new WrongMachineError(
-    `The log of this node was written for ${describeMachine(owner)}, not for ${describeMachine(machine)}.`,
+    `The log of this node was written ${describeMismatch(owner, machine, 'for')}.`,
     suggestMachine(owner),
   );
 }

@@ -8,7 +8,7 @@ import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { isWildcardUrl } from '../lib/node-url.ts';
 import {
-  describeMachine,
+  describeMismatch,
   isBuiltInName,
   MACHINE_NAMES,
   suggestMachine,
@@ -100,7 +100,7 @@ export function requireSavedMachine(machine: string, saved: StartupSettings | un
       { suggestions: ['Omit --machine, or start a new node with another --data-dir.'] },
     );
   throw new WrongMachineError(
-    `The log of this node was written for ${describeMachine(saved.machine)}, not for ${describeMachine(machine)}.`,
+    `The log of this node was written ${describeMismatch(saved.machine, machine, 'for')}.`,
     format === formatFlag ? suggestMachine(saved.machine) : ['Pass that machine, or use another dataDir.'],
   );
 }

@@ -6,7 +6,7 @@ import {
   requireMachineArgument,
   requireSameMachine,
 } from '../../operate/local/cluster-machine.ts';
-import { canOwnSnapshot, describeMachine, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { canOwnSnapshot, describeMismatch, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { loadMachine } from '../flags/machine-flag.ts';
@@ -32,7 +32,7 @@ export function requireRestorable(snapshot: Snapshot, machine: string): void {
   const owner = getSnapshotOwner(snapshot);
   if (canOwnSnapshot(machine, owner)) return;
   throw new WrongMachineError(
-    `The state to restore is of ${describeMachine(owner)}, not of ${describeMachine(machine)}. Nothing was created.`,
+    `The state to restore is ${describeMismatch(owner, machine, 'of')}. Nothing was created.`,
     [`Name its machine: --machine ${isBuiltInName(owner) ? owner : 'FILE'}`],
   );
 }

@@ -19,7 +19,7 @@ import {
 } from '../../net/http/route.ts';
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
-import { describeMachine, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { createCommandsRoute } from './commands-route.ts';
@@ -101,8 +101,7 @@ function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesO
   const watchRoute = createWatchRoute(service, (request) => requireSameCluster(clusterId, request));
   if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
   const handle = (): never => {
-    const message = `This cluster runs ${describeMachine(machine)}, not ${describeMachine('kv')}.`;
-    throw new WrongMachineError(message, [], 'unsupported');
+    throw new WrongMachineError(`This cluster runs ${describeMismatch(machine, 'kv')}.`, [], 'unsupported');
   };
   return [...itemRoutes, watchRoute].map((route) => ({ ...route, handle }));
 }

@@ -4,7 +4,13 @@ import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { canMachinesMix, canOwnSnapshot, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import {
+  canMachinesMix,
+  canOwnSnapshot,
+  describeMachine,
+  describeMismatch,
+  WrongMachineError,
+} from '../../raft/machine/machine-name.ts';
 import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
@@ -44,10 +50,9 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
 /** Throws `configuration` if the cluster runs another machine than `machine`. */
 export function requireClusterMachine(clusterMachine: string, machine: MachineType): void {
   if (canMachinesMix(clusterMachine, machine.name)) return;
-  throw new WrongMachineError(
-    `The cluster runs ${describeMachine(clusterMachine)}, not ${describeMachine(machine.name)}.`,
-    ['Correct --machine, or omit it.'],
-  );
+  throw new WrongMachineError(`The cluster runs ${describeMismatch(clusterMachine, machine.name)}.`, [
+    'Correct --machine, or omit it.',
+  ]);
 }
 
 /** Throws `configuration` if the newest intact snapshot in `dir` is of another machine than the cluster runs. */

@@ -2,7 +2,7 @@ import { Replay } from '../../inspect/replay/replay.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { canOwnSnapshot, describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { canOwnSnapshot, describeMismatch, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot, getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
@@ -116,10 +116,9 @@ export class BackupReplay {
 function requireSnapshotOwner(snapshot: Snapshot, machine: MachineType): void {
   const owner = getSnapshotOwner(snapshot);
   if (!canOwnSnapshot(machine.name, owner))
-    throw new WrongMachineError(
-      `The snapshot is of ${describeMachine(owner)}, not of ${describeMachine(machine.name)}.`,
-      [owner === 'kv' ? 'Omit --machine.' : 'Give the file of that machine: --machine FILE'],
-    );
+    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, [
+      owner === 'kv' ? 'Omit --machine.' : 'Give the file of that machine: --machine FILE',
+    ]);
   if (machine.create().restore === undefined)
     throw new WrongMachineError('The machine of --machine has no restore(), so it cannot load a snapshot.');
 }

@@ -60,6 +60,12 @@ export function describeMachine(name: string): string {
   return name === UNNAMED_MACHINE ? 'an unnamed machine' : `the machine "${name}"`;
 }
 
+/** Contrasts two machines for a message, such as `of the machine "queue", not of an unnamed machine`. */
+export function describeMismatch(actual: string, expected: string, preposition?: 'of' | 'for'): string {
+  const prefix = preposition === undefined ? '' : `${preposition} `;
+  return `${prefix}${describeMachine(actual)}, not ${prefix}${describeMachine(expected)}`;
+}
+
 /** Returns the suggestions for starting a node with the machine `name`. */
 export function suggestMachine(name: string): readonly string[] {
   if (isBuiltInName(name)) return [`Use --machine ${name}.`];

@@ -8,7 +8,7 @@ import type { SessionPlace } from '../model/session-command.ts';
 import { ApplyError, diagnoseApplyException, diagnoseApplyResult } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
 import {
-  describeMachine,
+  describeMismatch,
   findSnapshotMachine,
   isDefinedName,
   suggestMachine,
@@ -192,10 +192,7 @@ export class SessionMachine {
 function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MACHINE): void {
   const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
   if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))
-    throw new WrongMachineError(
-      `The snapshot is of ${describeMachine(owner)}, not of ${describeMachine(name)}.`,
-      suggestMachine(owner),
-    );
+    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, name, 'of')}.`, suggestMachine(owner));
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {
