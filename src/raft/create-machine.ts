@@ -35,7 +35,7 @@ export function getBuiltInType(name: string): MachineType {
 }
 
 /** Throws `usage` if the definition is invalid, or if its initial state cannot be stored. */
-export function toDefinedType(definition: unknown): MachineType {
+export function toDefinedType(definition: unknown): Required<MachineType> {
   assertDefinition(definition);
   const create = () => new DefinedMachine(definition);
   try {

@@ -12,11 +12,10 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
-import { loadMachine } from '../flags/machine-flag.ts';
+import { formatMachineArgument, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
-import { formatMachineArgument } from './machine-argument.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
@@ -45,7 +44,7 @@ export async function loadRecoveryPlan(
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
-  const plan = await planRecovery(directories, machine === undefined ? undefined : (await loadMachine(machine)).name);
+  const plan = await planRecovery(directories, (await loadOptionalMachine(machine))?.name);
   const isLocalCluster = namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
   return { plan, cluster: isLocalCluster ? cluster : undefined, machine };
 }
@@ -112,7 +111,7 @@ export function suggestRecoveryCommands(
   if (repairable.length === 0)
     return [
       ...stopCommands,
-      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}${formatMachineArgument(machine, undefined)}`,
+      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}${formatMachineArgument(machine)}`,
     ];
   const repairs = repairable.map(
     ({ directory }) =>

@@ -10,7 +10,7 @@ import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { integerFlag } from '../flags/flags.ts';
-import { loadMachine } from '../flags/machine-flag.ts';
+import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
@@ -53,7 +53,7 @@ export async function loadSnapshotArgument(
   printNote: (text: string) => void,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
-  const machine = machineFlag === undefined ? undefined : await loadMachine(machineFlag);
+  const machine = await loadOptionalMachine(machineFlag);
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);

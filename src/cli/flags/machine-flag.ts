@@ -1,5 +1,6 @@
 // `--machine`: the name of a built-in state machine, or a file with the user's own.
 
+import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,7 +8,7 @@ import * as Flags from '@oclif/core/flags';
 import { createUsageError, getErrorMessage } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { CUSTOM_MACHINE, isBuiltInName, MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
+import { CUSTOM_MACHINE, isBuiltInName, isUserMachine, MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
 
 /** The value of the flag is a built-in name, or the absolute path of a file that exists. */
 export function createMachineFlag(description: string) {
@@ -28,16 +29,33 @@ export async function loadMachine(nameOrFile: string): Promise<MachineType> {
   // Imported lazily, so that a command that only has the flag starts fast.
   const { getBuiltInType, toDefinedType, toStateMachine } = await import('../../raft/create-machine.ts');
   if (isBuiltInName(nameOrFile)) return getBuiltInType(nameOrFile);
-  const { default: exported, createMachine } = await importMachineFile(nameOrFile);
-  // A module that was compiled to CommonJS has its default export one level down.
-  const definition = Object(exported).default ?? exported;
-  if (Object(definition).commands !== undefined) return toDefinedType(definition);
+  const exports = await importMachineFile(nameOrFile);
+  const definition = findExportedDefinition(exports);
+  if (definition !== undefined) return toDefinedType(definition);
+  const { createMachine } = exports;
   if (typeof createMachine === 'function')
     return { name: CUSTOM_MACHINE, create: () => toStateMachine(createMachine()) };
   throw createUsageError(`${nameOrFile} does not export a machine.`, ['Add: export default defineMachine({ … })']);
 }
 
-/** `query` makes Node load the file anew. Errors: `usage`. */
+/** Like `loadMachine`, but returns undefined if the flag was not given. */
+export async function loadOptionalMachine(nameOrFile: string | undefined): Promise<MachineType | undefined> {
+  return nameOrFile === undefined ? undefined : await loadMachine(nameOrFile);
+}
+
+/** Returns a module's default export if it looks like a machine from `defineMachine`. It is not validated. */
+export function findExportedDefinition(exports: Readonly<Record<string, unknown>>): unknown {
+  // A module that was compiled to CommonJS has its default export one level down.
+  const definition = Object(exports.default).default ?? exports.default;
+  return Object(definition).commands === undefined ? undefined : definition;
+}
+
+/** Keeps what a user's machine prints with `console` off standard output, which is reserved for the results. */
+export function redirectConsole(stream: NodeJS.WritableStream = process.stderr): void {
+  Object.assign(console, new Console(stream));
+}
+
+/** Imports a module. A new `query`, such as `?2`, bypasses the module cache. Errors: `usage`. */
 export async function importMachineFile(file: string, query = ''): Promise<Readonly<Record<string, unknown>>> {
   try {
     return await import(`${pathToFileURL(file).href}${query}`);
@@ -56,4 +74,13 @@ function suggestLoadFix(file: string, error: unknown): readonly string[] {
       'Otherwise give the compiled .js file, or install tsx and set NODE_OPTIONS="--import tsx".',
     ];
   return [`node ${quoteShellArg(file)}   # shows the line`];
+}
+
+/**
+ * Returns the flag to append to a suggested command, with a leading blank. `given` is the value of `--machine`.
+ * Without it, the data of a user's machine, `owner`, gets a placeholder: no tool loads code that the data names.
+ */
+export function formatMachineArgument(given: string | undefined, owner?: string): string {
+  if (given !== undefined) return ` --machine ${quoteShellArg(given)}`;
+  return owner !== undefined && isUserMachine(owner) ? ' --machine FILE' : '';
 }

@@ -1,12 +1,11 @@
 // `--machine` of the commands that replay a log.
 
-import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { createMachineFlag, loadMachine } from '../flags/machine-flag.ts';
+import { createMachineFlag, loadMachine, redirectConsole } from '../flags/machine-flag.ts';
 
 export const replayMachineFlag = {
   machine: createMachineFlag('The state machine that wrote the log. Default: kv.'),
@@ -18,8 +17,7 @@ export const replayMachineFlag = {
  */
 export async function loadReplayMachine(flag = 'kv', isFullScreen = false): Promise<MachineType | undefined> {
   if (flag === 'kv') return undefined;
-  const stream = isFullScreen ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr;
-  Object.assign(console, new Console(stream));
+  redirectConsole(isFullScreen ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr);
   return await loadMachine(flag);
 }
 

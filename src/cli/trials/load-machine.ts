@@ -1,13 +1,12 @@
 // Loads and validates the user's state machine module for `raft simulate --machine`.
 
-import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { createUsageError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { CommandSampler, TRIAL_COMMAND_COUNT } from '../../testing/check/command-sampler.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
-import { importMachineFile } from '../flags/machine-flag.ts';
+import { findExportedDefinition, importMachineFile, redirectConsole } from '../flags/machine-flag.ts';
 
 const EXPORTS_HINT =
   'Export default defineMachine({ … }), or createMachine() and command(random): see docs/TESTING.md.';
@@ -26,8 +25,7 @@ export interface LoadedMachineModule {
  */
 export async function loadMachineModule(file: string): Promise<LoadedMachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
-  // Redirect the module's `console` output, because standard output is reserved for the reports.
-  globalThis.console = new Console(process.stderr);
+  redirectConsole();
   let loadCount = 0;
   const importAnew = () => importMachineFile(file, `?${++loadCount}`);
   const exports = await importAnew();
@@ -47,10 +45,10 @@ export async function loadMachineModule(file: string): Promise<LoadedMachineModu
 }
 
 async function toUserModule(exports: Readonly<Record<string, unknown>>): Promise<UserMachineModule> {
-  const definition = Object(exports.default).default ?? exports.default;
-  if (Object(definition).commands === undefined) return Object(exports);
+  const exported = findExportedDefinition(exports);
+  if (exported === undefined) return Object(exports);
   const { toDefinedType } = await import('../../raft/create-machine.ts');
-  const { create } = toDefinedType(definition);
+  const { create, definition } = toDefinedType(exported);
   const sampler = new CommandSampler(definition);
   return { createMachine: create, command: (random) => sampler.draw(random), sampler };
 }

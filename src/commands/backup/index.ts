@@ -4,7 +4,7 @@ import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
-import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { runBackup } from '../../operate/backup/runner.ts';
@@ -49,7 +49,7 @@ for your own state machine, only with --machine FILE.`;
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,
-      machine: flags.machine === undefined ? undefined : await loadMachine(flags.machine),
+      machine: await loadOptionalMachine(flags.machine),
       stopSignal: stopController.signal,
       report: (event) =>
         this.printResult(

@@ -1,7 +1,7 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { renderBackupVerifyResult } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { withBackupListing } from '../../operate/backup/directory.ts';
@@ -23,7 +23,7 @@ missing, but are no damage.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupVerify);
-    const machine = flags.machine === undefined ? undefined : await loadMachine(flags.machine);
+    const machine = await loadOptionalMachine(flags.machine);
     const result = await withThroughputBar('Replaying', (bar) =>
       withBackupListing(args.backup, (backup) => verifyBackup(backup, bar.update, machine)),
     );

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
-import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
 import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
@@ -164,7 +164,7 @@ if the configuration is inconsistent.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(NodeRun);
     const dataDir = resolve(flags['data-dir']);
-    const machine = flags.machine === undefined ? undefined : await loadMachine(flags.machine);
+    const machine = await loadOptionalMachine(flags.machine);
     const flagSettings = {
       ...flags,
       machine: machine?.name,

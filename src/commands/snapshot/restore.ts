@@ -3,7 +3,6 @@ import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { parseClusterTarget } from '../../cli/backup/arguments.ts';
 import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
-import { formatMachineArgument } from '../../cli/backup/machine-argument.ts';
 import {
   formatSnapshotPosition,
   loadSnapshotArgument,
@@ -14,7 +13,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import { createClient } from '../../client/client.ts';
