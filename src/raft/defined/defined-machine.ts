@@ -12,6 +12,7 @@ import {
   encodeEnablement,
   encodeResult,
   encodeThrown,
+  getCallName,
   parseCall,
   parseEnablement,
   parseInput,
@@ -21,9 +22,6 @@ import { buildState, generateTokens } from './state-tokens.ts';
 /** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only its message can tell. */
 const RESOURCE_ERROR_PATTERN =
   /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
-
-/** The longest `MACHINE.NAME` of a command, and the blank after it. */
-const CALL_HEAD_BYTES = 130;
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
 export class DefinedMachine implements BuiltInMachine {
@@ -42,7 +40,7 @@ export class DefinedMachine implements BuiltInMachine {
     this[COMMAND_SET] = {
       names: Object.keys(definition.commands),
       enabled: this.#enabledCommands,
-      getName: (command) => parseCall(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.name ?? '',
+      getName: getCallName,
       encodeEnablement: (names) => encodeEnablement({ machineName: definition.name, names }),
     };
   }

@@ -2,6 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { isRecord } from '../../lib/json.ts';
 import { COMMAND_NAMES_LENGTH_MAX } from '../../lib/limits.ts';
 import { isDefinedName } from '../machine/machine-name.ts';
+import { NAME_PATTERN } from './protocol.ts';
 
 /** What a command may know besides the state and its input. It is the same on every node. */
 export interface CommandContext {
@@ -70,8 +71,6 @@ export interface UntypedDefinition {
   readonly schemas?: Readonly<Record<string, InputSchema>>;
   readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
 }
-
-const NAME_PATTERN = /^[A-Za-z][\w-]{0,63}$/;
 
 /**
  * Defines a state machine for `startNode`, `connect` and `--machine FILE`. Throws `usage` if the definition is invalid.

@@ -20,6 +20,14 @@ export interface Enablement {
   readonly names: readonly string[];
 }
 
+/** The name of a machine, command or query in a definition. */
+const NAME = '[A-Za-z][\\w-]{0,63}';
+export const NAME_PATTERN = new RegExp(`^${NAME}$`);
+const OPERATION_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:enable)(?= |$)`);
+
+/** The longest `MACHINE.NAME` of a command, and the blank after it. */
+const CALL_HEAD_BYTES = 130;
+
 const CALL_PATTERN = /^\s*(?:([\w-]+)\.)?([\w-]+)(?:\s+(\S.*)?)?$/s;
 const ENABLEMENT_PATTERN = /^([\w-]+):enable ([\w -]+)$/;
 
@@ -31,6 +39,16 @@ export function encodeCall(machineName: string, name: string, input: unknown): U
 export function parseCall(text: string): Call | undefined {
   const [, machineName, name, inputText] = CALL_PATTERN.exec(text) ?? [];
   return name === undefined ? undefined : { machineName, name, inputText };
+}
+
+/** Returns the name of a command without decoding its input; empty if the command is not a call. */
+export function getCallName(command: Uint8Array): string {
+  return parseCall(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.name ?? '';
+}
+
+/** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */
+export function findCommandHead(command: Uint8Array): string | undefined {
+  return OPERATION_PATTERN.exec(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.[0];
 }
 
 /** Throws `bad-request` if the input is invalid. */

@@ -1,8 +1,8 @@
 // The variables that a `--where` condition can use, and their values for a log entry. A foreign entry comes from
 // etcd, Consul, Nomad or Vault; a native one from this project.
 
-import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
+import { findCommandHead } from '../../../raft/defined/protocol.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getEntryFeatureLevel } from '../../../raft/model/entry.ts';
@@ -172,11 +172,7 @@ export function parseKvPayload(payload: AnyPayload): KvCommand | null {
   return parsed.ok ? parsed.command : null;
 }
 
-const DEFINED_OPERATION_PATTERN = /^[A-Za-z][\w-]{0,63}(?:\.[A-Za-z][\w-]{0,63}|:enable)(?= |$)/;
-const DEFINED_OPERATION_BYTES_MAX = 130;
-
 /** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */
 export function findDefinedOperation(payload: AnyPayload): string | undefined {
-  if (!('command' in payload)) return undefined;
-  return DEFINED_OPERATION_PATTERN.exec(decodeUtf8(payload.command.subarray(0, DEFINED_OPERATION_BYTES_MAX)))?.[0];
+  return 'command' in payload ? findCommandHead(payload.command) : undefined;
 }
