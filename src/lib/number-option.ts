@@ -5,19 +5,20 @@ import { createUsageError } from './errors.ts';
 /** Node's timers fire at once if their delay is longer than this, which is almost 25 days. */
 const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Returns a number of at least 0, or undefined if the option is absent. Errors: `usage`. */
-export function readNumber(name: string, option: unknown, integerMax?: number): number | undefined {
+/** Returns a number of at least `min`, or undefined if the option is absent. Errors: `usage`. */
+export function readNumber(name: string, option: unknown, integerMax?: number, min = 0): number | undefined {
   if (option === undefined || option === null) return undefined;
   const value = typeof option === 'string' && option.trim() !== '' ? Number(option) : option;
-  if (typeof value === 'number' && value >= 0)
+  if (typeof value === 'number' && value >= min)
     if (integerMax === undefined || (Number.isInteger(value) && value <= integerMax)) return value;
-  const expected = integerMax === undefined ? 'a number of at least 0' : `a whole number from 0 to ${integerMax}`;
+  const expected =
+    integerMax === undefined ? `a number of at least ${min}` : `a whole number from ${min} to ${integerMax}`;
   const given = typeof option === 'number' ? option : `the ${typeof option} "${String(option)}"`;
   throw createUsageError(`${name} must be ${expected}, not ${given}.`);
 }
 
-export function readInteger(name: string, option: unknown): number | undefined {
-  return readNumber(name, option, Number.MAX_SAFE_INTEGER);
+export function readInteger(name: string, option: unknown, min = 0): number | undefined {
+  return readNumber(name, option, Number.MAX_SAFE_INTEGER, min);
 }
 
 /** Reads a duration, and shortens it to what a timer can wait. */

@@ -15,6 +15,7 @@ import { createUsageError, type RaftError } from '../lib/errors.ts';
 import { hashText, INITIAL_HASH } from '../lib/hash.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type Scheme, splitAddresses } from '../lib/node-url.ts';
+import { readInteger } from '../lib/number-option.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
@@ -98,8 +99,8 @@ export async function resolveStartOptions(
     join: servers && { servers, part: options.learner === true ? ('learner' as const) : ('voter' as const) },
     tls: files && { files, acceptsPlain: options.acceptPlain === true },
     insecure: options.insecure,
-    electionTimeoutMs: requireMilliseconds('electionTimeoutMs', options.electionTimeoutMs),
-    heartbeatMs: requireMilliseconds('heartbeatMs', options.heartbeatMs),
+    electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
+    heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
   };
   const id =
     mapPresent(options.id, (given) => requireNodeId(String(given))) ??
@@ -127,11 +128,6 @@ function parsePeerList(list: readonly string[], scheme: Scheme): readonly PeerAd
     text.includes('=') ? text : `${position + 1}=${text}`,
   );
   return parsePeers(peers.join(), scheme);
-}
-
-function requireMilliseconds(name: string, value: number | undefined): number | undefined {
-  if (value === undefined || (Number.isInteger(value) && value > 0)) return value;
-  throw createUsageError(`${name} must be a positive whole number, not ${JSON.stringify(value)}.`);
 }
 
 /** Finds the id of a node that has no saved settings. A node that has lost its disk gets its former id again. */
