@@ -160,12 +160,16 @@ export function createNotUpgradedError(
   oldNodes: readonly string[],
   unresponsiveNodes: readonly string[] = [],
 ): RaftError {
-  const reasons = [
+  const message = `Not every node can do this: ${describeLaggingNodes(oldNodes, unresponsiveNodes)}. Nothing was done.`;
+  return new RaftError('unsupported', message, { suggestions: ['raft status   # shows the version of each node'] });
+}
+
+/** Describes what keeps a cluster from using a new feature. Returns an empty string if both lists are empty. */
+export function describeLaggingNodes(oldNodes: readonly string[], unresponsiveNodes: readonly string[]): string {
+  return [
     ...(oldNodes.length === 0 ? [] : [`${oldNodes.join(', ')} must be upgraded first`]),
     ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must run`]),
-  ];
-  const message = `Not every node can do this: ${reasons.join('; ')}. Nothing was done.`;
-  return new RaftError('unsupported', message, { suggestions: ['raft status   # shows the version of each node'] });
+  ].join('; ');
 }
 
 /**

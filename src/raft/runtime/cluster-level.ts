@@ -1,13 +1,13 @@
 // The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
 // The commands of a defined machine are enabled in the same way, but one by one.
 
-import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
+import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInOwnTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
-import { encodePayload } from '../model/entry.ts';
+import { encodePayload, type WritablePayload } from '../model/entry.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { RequestOptions, UpgradeResult } from '../service.ts';
 import type { Applier } from './applier.ts';
@@ -131,13 +131,13 @@ export class ClusterLevel {
     await pollUntil(clock, () => this.#findUpgradeBlocker(level, startedAtMs) === undefined, HELLO_TIMEOUT_MS);
     const blocker = this.#findUpgradeBlocker(level, startedAtMs);
     if (blocker !== undefined) throw blocker;
-    await this.#raise(level, limits);
+    await this.#propose({ kind: 'level', timeMs: clock.wallMs(), level }, limits);
     return { level: this.current, isRaised: true };
   }
 
   /** On a new cluster's first leader, raises the feature level once all members are running. */
   async raiseIfNewCluster(): Promise<void> {
-    const { core } = this.#deps;
+    const { core, clock } = this.#deps;
     const level = this.#levelMax;
     const isNewCluster = core.termStartIndex === FIRST_TERM_START_INDEX && !this.#hasSeenOlderVersion;
     const isReady = core.role === 'leader' && hasCommittedInOwnTerm(core) && isConfigurationCommitted(core);
@@ -150,9 +150,7 @@ export class ClusterLevel {
     )
       return;
     this.#isRaising = true;
-    // Errors are ignored, because the next periodic call tries again.
-    const limits = { timeoutMs: core.options.electionTimeoutMsMax, signal: undefined };
-    await this.#raise(level, limits).catch(() => {});
+    await this.#proposeInBackground({ kind: 'level', timeMs: clock.wallMs(), level });
     this.#isRaising = false;
   }
 
@@ -174,13 +172,9 @@ export class ClusterLevel {
     if (names.length > 0) void this.#proposeEnablement(commandSet.encodeEnablement(names));
   }
 
-  async #proposeEnablement(enablement: Uint8Array): Promise<void> {
-    const { core, driver, pending, clock } = this.#deps;
-    const command = encodePayload({ kind: 'command', timeMs: clock.wallMs(), command: enablement });
-    const limits = { timeoutMs: core.options.electionTimeoutMsMax, signal: undefined };
+  async #proposeEnablement(command: Uint8Array): Promise<void> {
     this.#isEnabling = true;
-    // Errors are ignored, because the next periodic call tries again.
-    await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command })).catch(() => {});
+    await this.#proposeInBackground({ kind: 'command', timeMs: this.#deps.clock.wallMs(), command });
     this.#isEnabling = false;
   }
 
@@ -193,19 +187,21 @@ export class ClusterLevel {
     await pollUntil(clock, () => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
     if (isEnabled()) return;
     const { lacking, unresponsive } = findLagging();
-    const reasons = [
-      ...(lacking.length === 0 ? [] : [`${lacking.join(', ')} must be upgraded first`]),
-      ...(unresponsive.length === 0 ? [] : [`${unresponsive.join(', ')} must run`]),
-    ];
-    const reason = reasons.join('; ') || 'the leader must hear from every member';
+    const reason = describeLaggingNodes(lacking, unresponsive) || 'the leader must hear from every member';
     throw new RaftError('unsupported', `The command "${name}" is not enabled yet: ${reason}. Nothing was done.`);
   }
 
-  /** Proposes an entry that raises the level. Resolves when this node has applied it. */
-  async #raise(level: number, limits: WaitLimits): Promise<void> {
-    const { driver, pending, clock } = this.#deps;
-    const command = encodePayload({ kind: 'level', timeMs: clock.wallMs(), level });
+  /** Proposes an entry. Resolves when this node has applied it. */
+  async #propose(payload: WritablePayload, limits: WaitLimits): Promise<void> {
+    const { driver, pending } = this.#deps;
+    const command = encodePayload(payload);
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
+  }
+
+  /** Proposes an entry and ignores errors, because the next periodic call tries again. */
+  #proposeInBackground(payload: WritablePayload): Promise<void> {
+    const limits = { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
+    return this.#propose(payload, limits).catch(() => {});
   }
 
   /** Returns an error that names the members that are too old for `level`, or not heard from since `heardSinceMs`. */
