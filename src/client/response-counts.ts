@@ -1,4 +1,4 @@
-// Apart from deadline.ts, whose declarations lead to undici's: an application does not have those.
+// Separate from deadline.ts, whose type declarations import those of undici, which an application does not have.
 
 import type { RaftError } from '../lib/errors.ts';
 

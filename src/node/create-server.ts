@@ -72,7 +72,7 @@ export function createServer(options: CreateServerOptions): Server {
       const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
-        await refuseDefinedMachine(directory);
+        await throwIfDataOfDefinedMachine(directory);
         const findCluster = members === undefined && clusterId !== undefined ? async () => clusterId : undefined;
         const directoryOptions = { disk, directory, id, name, clusterId, lock, findCluster };
         return await openDataDirectory({ ...directoryOptions, blankDirectory: 'initialize' }, members);
@@ -92,7 +92,7 @@ function readTiming(timing: Timing | undefined): Timing {
   throw createUsageError('The timing needs heartbeatMs < electionTimeoutMsMin <= electionTimeoutMsMax.');
 }
 
-async function refuseDefinedMachine(directory: string): Promise<void> {
+async function throwIfDataOfDefinedMachine(directory: string): Promise<void> {
   // A server from `createServer` does not need the saved settings, so their damage must not stop it.
   const { machine } = (await readStartupSettings(directory).catch(() => undefined)) ?? {};
   if (machine === undefined || !isDefinedName(machine)) return;

@@ -158,7 +158,7 @@ export class HttpNetwork implements Network {
       transport,
       forward: forwarder,
       setMembers: (members) => transport.setMembers(members),
-      identify: (address) => identifyPeer(address, credentials).then((peer) => this.#requireOwnMachine(address, peer)),
+      identify: (address) => identifyPeer(address, credentials).then((peer) => this.#checkPeerMachine(address, peer)),
       askUptime: async (id) => {
         const result = await this.#probePeer(id);
         return result?.type === 'report' ? result.report.stats.uptimeMs : undefined;
@@ -201,7 +201,7 @@ export class HttpNetwork implements Network {
   }
 
   /** Checks a future member's machine, and adds its commands. A built-in or unnamed machine leaves that to the hello. */
-  async #requireOwnMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
+  async #checkPeerMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
     const { machine, tls } = this.#options;
     if (machine === null || isBuiltInName(machine)) return peer;
     this.#peerProbe ??= new NodeProbe(tls?.credentials);

@@ -54,7 +54,7 @@ export async function fetchClusterStatus(
   try {
     for (;;) {
       const reports = await client.statusAll();
-      for (const report of reports) if (report.type === 'status') return requireMachine(report.status, machine);
+      for (const report of reports) if (report.type === 'status') return requireJoinableCluster(report.status, machine);
       // A starting member responds, but does not report its cluster yet.
       const startingMember = reports.find((report) => report.type === 'no-status');
       // Retry until the deadline: the members may have been started at the same time as this node.
@@ -72,7 +72,7 @@ export async function fetchClusterStatus(
   }
 }
 
-function requireMachine(status: NodeStatus, machine: string): NodeStatus {
+function requireJoinableCluster(status: NodeStatus, machine: string): NodeStatus {
   if (canMachinesMix(status.machine, machine)) return status;
   throw new WrongMachineError(
     `The cluster runs ${describeMachine(status.machine)}, so a node with ${describeMachine(machine)} cannot join it.`,

@@ -11,7 +11,7 @@ const STOP_WAIT_MS = 5_000;
 /** `term` grows with each leadership, so another system can use it as a fencing token. */
 export type LeaderTask = (signal: AbortSignal, leadership: { readonly term: number }) => unknown;
 
-interface Tenure {
+interface LeadershipPeriod {
   readonly term: number;
   readonly controller: AbortController;
 }
@@ -21,7 +21,7 @@ export class Leadership {
   readonly #logger: Logger;
   /** For each task, its latest run. The next waits for it, so that a task never overlaps itself in one process. */
   readonly #runs = new Map<{ readonly task: LeaderTask }, Promise<void>>();
-  #tenure: Tenure | undefined;
+  #period: LeadershipPeriod | undefined;
   #isClosed = false;
 
   constructor(logger: Logger) {
@@ -29,24 +29,24 @@ export class Leadership {
   }
 
   get isLeader(): boolean {
-    return this.#tenure !== undefined;
+    return this.#period !== undefined;
   }
 
   add(task: LeaderTask): void {
     const registration = { task };
-    this.#runs.set(registration, this.#tenure ? this.#run(task, this.#tenure, undefined) : Promise.resolve());
+    this.#runs.set(registration, this.#period ? this.#run(task, this.#period, undefined) : Promise.resolve());
   }
 
   /** Records the term in which this node leads, or undefined if it does not. */
   setTerm(term: number | undefined): void {
-    const previous = this.#tenure;
-    const tenure = term === undefined || this.#isClosed ? undefined : { term, controller: new AbortController() };
-    this.#tenure = tenure;
+    const previous = this.#period;
+    const period = term === undefined || this.#isClosed ? undefined : { term, controller: new AbortController() };
+    this.#period = period;
     // The core reports its role in the middle of a step, where the user's listeners must not run.
     queueMicrotask(() => previous?.controller.abort());
-    if (tenure === undefined) return;
+    if (period === undefined) return;
     for (const [registration, run] of this.#runs)
-      this.#runs.set(registration, this.#run(registration.task, tenure, run));
+      this.#runs.set(registration, this.#run(registration.task, period, run));
   }
 
   /** Aborts the tasks, and gives them time to finish their last commands. */
@@ -59,10 +59,14 @@ export class Leadership {
     if (!finished.signal.aborted) this.#logger.warn('A task of whileLeader ignores its signal. The node stops anyway.');
   }
 
-  async #run(task: LeaderTask, { term, controller }: Tenure, previousRun: Promise<void> | undefined): Promise<void> {
+  async #run(
+    task: LeaderTask,
+    { term, controller }: LeadershipPeriod,
+    previousRun: Promise<void> | undefined,
+  ): Promise<void> {
     const { signal } = controller;
     await previousRun;
-    while (this.#tenure?.controller === controller) {
+    while (this.#period?.controller === controller) {
       try {
         await task(signal, { term });
         return;

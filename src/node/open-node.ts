@@ -21,7 +21,7 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
-import { openDataDirectory, openDataDisk, readNodeIdentity, requireOwnLog } from './data-directory.ts';
+import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogOwner } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
 import { loadNodeTls } from './node-tls.ts';
@@ -226,7 +226,7 @@ function createNodeServer(
     openStore: async (members) => {
       const store = await openDataDirectory(directoryOptions, members);
       try {
-        if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireOwnLog(store, options.machine);
+        if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireLogOwner(store, options.machine);
       } catch (error) {
         await store.store.close();
         throw error;

@@ -57,7 +57,7 @@ export async function loadSnapshotArgument(
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
-    // Loading the state also shows whether this version of the machine has all enabled commands.
+    // The constructor throws if the snapshot is of another machine, or has enabled a command that this version lacks.
     if (machine !== undefined) new (await import('../../operate/backup/replay.ts')).BackupReplay(snapshot, machine);
     if (pointInTime === undefined) return snapshot;
     throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);

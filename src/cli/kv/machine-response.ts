@@ -13,7 +13,7 @@ import { escapeMultilineIfTty } from '../io/terminal.ts';
 export function throwIfRejected(client: RaftClient, response: Uint8Array, kind: 'command' | 'query'): void {
   const message = findKvErrorMessage(response);
   if (message === undefined) return;
-  // A handler that throws may have changed the state before, so its command is not called refused.
+  // A handler may have changed the state before it threw, so the message must not say "refused".
   const text = runsDefinedMachine(client) ? message : `The state machine refused the ${kind}: ${message}.`;
   throw new RaftError('machine-error', text);
 }

@@ -37,7 +37,7 @@ export class BackupReplay {
     return this.#info;
   }
 
-  /** Why `toSnapshot` cannot return a state after the first; undefined if it can. */
+  /** The error that `toSnapshot` throws once entries are applied; undefined if the machine's code is available. */
   get missingMachineError(): MachineNeededError | undefined {
     return this.#replay === undefined ? new MachineNeededError(this.#startSnapshot) : undefined;
   }

@@ -216,7 +216,7 @@ class BackupRunner {
     this.#hasPruned = true;
     await this.#retention
       ?.prune({ clusterNowMs: await this.#source.readEarliestClockMs(), localNowMs: Date.now() }, this.#options.machine)
-      .catch((error: unknown) => this.#noteOutdatedMachine(error));
+      .catch((error: unknown) => this.#recordOutdatedMachine(error));
     await deleteLeftovers(this.#options.dir, Date.now());
   }
 
@@ -263,12 +263,12 @@ class BackupRunner {
           type: 'not-replayed',
           reason: `${missingMachineError.message} The last is at index ${snapshot.index}.`,
         });
-    }).catch((error: unknown) => this.#noteOutdatedMachine(error));
+    }).catch((error: unknown) => this.#recordOutdatedMachine(error));
     return problem?.message;
   }
 
   /** A `catch` handler. An upgrade of the nodes must not stop a backup that still has the earlier version. */
-  #noteOutdatedMachine(error: unknown): undefined {
+  #recordOutdatedMachine(error: unknown): undefined {
     if (!(error instanceof WrongMachineError)) throw error;
     if (this.#outdatedMachineError === undefined) this.#options.report({ type: 'not-replayed', reason: error.message });
     this.#outdatedMachineError = error;
