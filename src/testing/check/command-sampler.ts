@@ -3,7 +3,7 @@ import { createUsageError, getErrorMessage } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import type { UntypedDefinition } from '../../raft/defined/definition.ts';
-import { encodeCall, parseCall } from '../../raft/defined/protocol.ts';
+import { encodeCall, getCallName } from '../../raft/defined/protocol.ts';
 
 const DRAWS_MAX = 1_000;
 
@@ -50,7 +50,7 @@ export class CommandSampler {
   }
 
   #count(command: Uint8Array, outcome: keyof CommandCounts[string]): void {
-    const counts = findOwnValue(this.counts, parseCall(decodeUtf8(command))?.name ?? '');
+    const counts = findOwnValue(this.counts, getCallName(command));
     if (counts !== undefined) counts[outcome]++;
   }
 
