@@ -3,15 +3,11 @@ import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
 /** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
-  throwIfKvError(response);
+  const message = findKvErrorMessage(response);
+  if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
   const json = tryParseJsonBytes(response);
   if (getField(json, 'ok') !== true) throw createNotKvStoreError();
   return json;
-}
-
-function throwIfKvError(response: Uint8Array): void {
-  const message = findKvErrorMessage(response);
-  if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }
 
 /** Returns the message of an error response, `{"ok":false,"error":{"message":…}}`. */
