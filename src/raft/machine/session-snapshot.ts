@@ -62,7 +62,7 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
   return { tableState: { evictedThroughIndex, sessions }, machineSnapshot: reader.readRest() };
 }
 
-/** Returns the machine that wrote a snapshot: `kv`, a defined machine, or `UNNAMED_MACHINE` if the state has no name. */
+/** Returns the machine that wrote a snapshot: `kv`, a defined machine, or `UNNAMED_MACHINE` if it names none. */
 export function getSnapshotOwner({ state }: Snapshot): string {
   return findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? UNNAMED_MACHINE;
 }
