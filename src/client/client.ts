@@ -505,7 +505,7 @@ export function requireMachine(expected: string | undefined, actual: string | un
 function createWrongMachineError(expected: string, actual: string): RaftError {
   return new WrongMachineError(
     `This cluster runs ${describeMismatch(actual, expected)}. Nothing was sent.`,
-    ['Check the address. raft command and raft query reach any machine.'],
+    ['Check the address.', 'raft query --help   # reaches any machine'],
     'bad-request',
   );
 }

@@ -61,7 +61,9 @@ Ctrl-C ends the faults early.`;
       parse: async (text) => validateHistoryPath(text),
     })(),
     record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
-    machine: createMachineFlag('The file of the machine that the cluster runs. Default: the one of raft cluster up.'),
+    machine: createMachineFlag(
+      'The file of the machine that the cluster runs. Default: the one that the cluster remembers.',
+    ),
     ...dirFlags,
   };
 

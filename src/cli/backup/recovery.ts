@@ -137,7 +137,7 @@ export function suggestSalvageCommands(
   return location === undefined && snapshotPath !== undefined
     ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
     : [
-        `raft log state ${quoteShellArg(directory)} --at ${readableThrough} --json${machineArgument}   # the ${machineArgument === '' ? 'keys and values' : 'state'} before the damage`,
+        `raft log state ${quoteShellArg(directory)} --at ${readableThrough}${machineArgument} --json   # the ${machineArgument === '' ? 'keys and values' : 'state'} before the damage`,
       ];
 }
 

@@ -32,7 +32,7 @@ export function getTlsFilesFromEnv(): readonly string[] | undefined {
  * test/cli/cluster/cluster-flags.test.ts checks both against the flags of every command.
  */
 const ONLINE_COMMANDS =
-  'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status(?! DIR)|top|upgrade';
+  'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|query|snapshot save|status(?! DIR)|top|upgrade';
 
 /**
  * Regex alternatives for the commands that work on a cluster directory and accept only `--dir`. The lookahead skips

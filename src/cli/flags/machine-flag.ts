@@ -50,13 +50,17 @@ export function findExportedDefinition(exports: Readonly<Record<string, unknown>
   return Object(definition).commands === undefined ? undefined : definition;
 }
 
+let isConsoleRedirected = false;
+
 /** Keeps what a user's machine prints with `console` off standard output, which is reserved for the results. */
 export function redirectConsole(stream: NodeJS.WritableStream = process.stderr): void {
+  isConsoleRedirected = true;
   Object.assign(console, new Console(stream));
 }
 
 /** Imports a module. A new `query`, such as `?2`, bypasses the module cache. Errors: `usage`. */
 export async function importMachineFile(file: string, query = ''): Promise<Readonly<Record<string, unknown>>> {
+  if (!isConsoleRedirected) redirectConsole();
   try {
     return await import(`${pathToFileURL(file).href}${query}`);
   } catch (error) {

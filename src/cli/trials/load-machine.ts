@@ -6,7 +6,7 @@ import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { CommandSampler, TRIAL_COMMAND_COUNT } from '../../testing/check/command-sampler.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
-import { findExportedDefinition, importMachineFile, redirectConsole } from '../flags/machine-flag.ts';
+import { findExportedDefinition, importMachineFile } from '../flags/machine-flag.ts';
 
 const EXPORTS_HINT =
   'Export default defineMachine({ … }), or createMachine() and command(random): see docs/TESTING.md.';
@@ -25,7 +25,6 @@ export interface LoadedMachineModule {
  */
 export async function loadMachineModule(file: string): Promise<LoadedMachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
-  redirectConsole();
   let loadCount = 0;
   const importAnew = () => importMachineFile(file, `?${++loadCount}`);
   const exports = await importAnew();

@@ -32,7 +32,9 @@ export function captureMachineState(replay: Replay, index: bigint): MachineState
     return { state: toTaggedJson(replay.definedState) };
   } catch (error) {
     const message = `The state after index ${index} cannot be shown as JSON. ${getErrorMessage(error)}`;
-    throw new RaftError('unsupported', message, { suggestions: ['raft log bisect can still test its parts.'] });
+    throw new RaftError('unsupported', message, {
+      suggestions: ['raft log bisect --help   # can still test its parts'],
+    });
   }
 }
 

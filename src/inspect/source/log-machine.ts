@@ -29,7 +29,7 @@ export async function requireLogMachine(location: LogLocation, name = 'kv', snap
   const problem = `${location.path} is a log of ${describeMachine(owner)}`;
   if (name === 'kv')
     throw new WrongMachineError(`${problem}, not of the key-value store, so its state needs --machine FILE.`, [
-      'raft log state, bisect and inspect take this flag. raft log blame is only for the key-value store.',
+      'The commands state, bisect and inspect take this flag; blame is only for the key-value store.',
     ]);
   throw new WrongMachineError(`${problem}, not of ${describeMachine(name)}.`, [
     isBuiltInName(owner) ? `Use --machine ${owner}.` : 'Give --machine the file of the machine that wrote the log.',

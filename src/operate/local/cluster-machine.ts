@@ -28,7 +28,9 @@ export function requireSameMachine(cluster: Cluster, { machine, machineFile }: C
   throw new WrongMachineError(
     `The cluster in ${cluster.dir} runs the state machine "${cluster.machine}", not "${machine}"${origin}.`,
     [
-      `Continue with it: raft cluster up${isBuiltInName(cluster.machine) ? '' : ' --machine FILE'}`,
+      isBuiltInName(cluster.machine)
+        ? 'Continue with it: raft cluster up'
+        : 'Continue with it: raft cluster up --machine FILE',
       'Or create another one: add --base-port 0 --dir DIR',
     ],
   );

@@ -136,6 +136,11 @@ export class DefinedMachine implements BuiltInMachine {
       throw new RaftError('bad-request', message, { suggestions: [listNames()] });
     }
     if (Object.hasOwn(handlers, call.name)) return call;
+    if (Object.hasOwn({ ...this.#definition.commands, ...this.#definition.queries }, call.name))
+      throw new RaftError(
+        'bad-request',
+        `"${call.name}" is a ${kind === 'query' ? 'command' : 'query'}, not a ${kind}.`,
+      );
     throw new RaftError('unsupported', `On this node, ${describeMachine(machineName)} has no ${kind} "${call.name}".`, {
       suggestions: [listNames(), `If the ${kind} is new, upgrade all nodes first.`],
     });

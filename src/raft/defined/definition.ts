@@ -55,10 +55,15 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly commands: Commands;
   readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
-  readonly schemas?: NoInfer<{ readonly [Name in keyof Commands]?: InputSchema<HandlerInput<Commands[Name]>> }>;
+  readonly schemas?: NoInfer<{
+    // TypeScript checks this once before it has inferred `Commands`, which then has any name.
+    readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
+  }>;
   /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
   readonly samples?: NoInfer<{
-    readonly [Name in keyof Commands]?: (random: () => number) => HandlerInput<Commands[Name]>;
+    readonly [Name in keyof Commands]?: (
+      random: () => number,
+    ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
   }>;
 }
 

@@ -20,7 +20,7 @@ export function parseValue(text: string): unknown {
   } catch (error) {
     if (error instanceof RaftError) throw error;
     throw new RaftError('bad-request', 'The input is not valid JSON, or has an invalid $ value.', {
-      suggestions: [`Text needs double quotes, such as '"mail"' in a shell.`],
+      suggestions: [`Text and keys need double quotes. In a shell: '"mail"' or '{"to":"ann"}'`],
       cause: error,
     });
   }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, expectTypeOf, it } from 'vitest';
 import { defineMachine, type InputSchema, KvMachine, logIndex } from '../../../src/index.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
@@ -57,6 +57,7 @@ describe('a command', () => {
     ['{"op":"lock","name":"x"}', 'bad-request', 'the machine "queue", but the command is for the key-value store'],
     ['shop.add "x"', 'bad-request', 'the machine "queue", but the command is for the machine "shop"'],
     ['queue:enable clear', 'bad-request', 'is not NAME or NAME JSON'],
+    ['size', 'bad-request', 'is a query, not a command'],
     ['add mail', 'bad-request', 'not valid JSON'],
     ['constructor', 'unsupported', 'has no command "constructor"'],
   ])('%s does not enter the log', (text, code, message) => {
@@ -70,6 +71,22 @@ describe('a command', () => {
     expect(correct('add "x"')).toBe('queue.add "x"');
     expect(() => correct('add ""')).toThrow(failure('bad-request', 'The input of add is invalid: to: Too short.'));
   });
+});
+
+it('infers the types of commands beside their schemas and samples', () => {
+  const number: InputSchema<number> = { '~standard': { validate: () => ({}) } };
+  const state = () => ({ sum: 0 });
+  const { commands } = defineMachine({
+    name: 'sum',
+    state,
+    commands: { add: (state, amount: number, { now }) => (state.sum += amount * now) },
+    schemas: { add: number },
+    samples: { add: () => 1 },
+  });
+  expectTypeOf(commands.add).parameter(1).toEqualTypeOf<number>();
+  expect(commands.add(state(), 2, { index: 1, now: 3 })).toBe(6);
+  // @ts-expect-error: the schema accepts what the command does not.
+  defineMachine({ name: 'sum', state, commands: { add: (_state, text: string) => text }, schemas: { add: number } });
 });
 
 describe('data of another machine or version', () => {

@@ -11,7 +11,7 @@ export function findOtherMachines(observation: Observation, explained: ReadonlyS
   if (machines.every((one) => machines.every((other) => canMachinesMix(one, other)))) return [];
   const nodes = members.filter((node) => getMachine(node) !== observation.membershipSource?.machine);
   const message = `The members run different state machines: ${describeMachines(members)}.`;
-  const text = 'Remove the nodes with the wrong machine (raft config remove), and add new ones with the right one.';
+  const text = 'Remove the nodes with the wrong machine, and add new ones with the right one.';
   return [{ code: 'machines-differ', nodes, message, suggestions: [{ text }] }];
 }
 
