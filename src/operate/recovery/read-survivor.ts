@@ -93,7 +93,8 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     name,
     directory,
     identity,
-    machine: await findMachineName(directory, path, location),
+    // Damage that hides the name must not keep the other survivors from being compared.
+    machine: await findMachineName(directory, path, location).catch(() => undefined),
     location,
     ...logContent,
     configuration: logContent.configurations.at(-1)?.configuration,
