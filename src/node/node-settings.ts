@@ -106,7 +106,7 @@ export function requireSavedMachine(machine: string, saved: StartupSettings | un
 }
 
 /** Throws `usage` for an `http:` URL. Call it if a certificate is given. */
-export function rejectPlaintextUrls(urls: readonly string[], format = formatFlag): void {
+function rejectPlaintextUrls(urls: readonly string[], format = formatFlag): void {
   const plaintextUrl = urls.find((url) => url.startsWith('http:'));
   if (plaintextUrl === undefined) return;
   throw createUsageError(`${plaintextUrl} does not use TLS, but ${format('tls')} is given.`, [
