@@ -31,6 +31,8 @@ export interface ScanOptions {
   readonly startOffset?: number;
   /** The longest write to the log, and so the most that a crash can leave unsynced. Default: `BATCH_BYTES_MAX`. */
   readonly batchBytesMax?: number;
+  /** Whether a node may be appending to the file during the scan. */
+  readonly mayBeGrowing?: boolean;
   /** The usual length of one read. The default is `SCAN_CHUNK_BYTES`. */
   readonly chunkBytes?: number;
   /**
@@ -175,6 +177,8 @@ class LogScanner {
         // A running node may still be writing this frame. Find the end of the data first, then retry: by then,
         // everything before that end has been written.
         this.#dataEnd = yield* findDataEnd(this.#window, offset);
+        // One read can see a later frame without an earlier one, if both were written while it was copying.
+        if (this.#options.mayBeGrowing === true && this.#dataEnd > offset) this.#window.discardChunk();
       } else {
         offset = yield* this.#handleDamage(offset, this.#dataEnd);
       }

@@ -56,6 +56,12 @@ export class FileWindow {
     return this.#bytesRead;
   }
 
+  /** Makes the next `load` read the file again. */
+  discardChunk(): void {
+    this.#bytes = EMPTY_BYTES;
+    this.#view = toDataView(EMPTY_BYTES);
+  }
+
   contains(position: number, length: number): boolean {
     return position >= this.#chunkOffset && position + length <= this.#chunkOffset + this.#bytes.length;
   }

@@ -69,7 +69,7 @@ export class LogFile {
   async scanForDamage(options: FileScanOptions, { crcChecker, onBytes }: ScanHooks = {}): Promise<ScanResult> {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     const chunkOptions = crcChecker === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
-    const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunkOptions });
+    const scan = scanLog({ ...options, fileBytes, mayBeGrowing: true, batchChecker: crcChecker, ...chunkOptions });
     let buffer = EMPTY_BYTES;
     let step = scan.next();
     while (!step.done) {
@@ -87,7 +87,7 @@ export class LogFile {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     let items: LogItem[] = [];
     const scan = scanLog(
-      { chunkBytes: READ_ITEMS_CHUNK_BYTES, ...options, fileBytes },
+      { chunkBytes: READ_ITEMS_CHUNK_BYTES, ...options, fileBytes, mayBeGrowing: true },
       {
         frame: (offset, _index, _term, _size, bytes, frameStart) => {
           items.push({ type: 'entry', frame: decodeFrameUnchecked(bytes, frameStart, offset) });
