@@ -150,8 +150,9 @@ const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitW
 /** Like an unhandled rejection, a failure that nobody waits for ends the process: it would live on without a node. */
 function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, isObserved: boolean): void {
   logger.warn([`The node has stopped. ${message}`, ...suggestions].join('\n  '));
+  process.exitCode = getExitCode(code);
   // A warning is printed on the next tick.
-  if (!isObserved) setImmediate(() => process.exit(getExitCode(code)));
+  if (!isObserved) setImmediate(() => process.exit());
 }
 
 function toMachineType(machine: unknown): MachineType {

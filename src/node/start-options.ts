@@ -65,7 +65,10 @@ export interface StartNodeOptions {
   readonly signal?: AbortSignal | undefined;
   /** Default: warnings go to standard error. */
   readonly logger?: Logger | undefined;
-  /** Called if the node stops by itself with an error. Default: logs it, and exits unless the program reads `stopped`. */
+  /**
+   * Called if the node stops by itself with an error. Default: logs it, sets `process.exitCode`, and exits
+   * unless the program reads `stopped`.
+   */
   readonly onFailure?: ((error: RaftError) => void) | undefined;
 }
 
