@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
@@ -9,4 +10,13 @@ it('the simulator finds a leader that counts a refused AppendEntries as acknowle
 
   expect(stdout).toContain('| 11 | a refused AppendEntries counts as acknowledged |');
   expect(stdout).not.toContain('missed');
+});
+
+it('every planted bug still applies to the source', () => {
+  const bugs: { changes: { file: string; right: string }[] }[] = JSON.parse(
+    readFileSync('scripts/planted-bugs.json', 'utf8'),
+  );
+  const changes = bugs.flatMap((bug) => bug.changes);
+
+  expect(changes.filter(({ file, right }) => readFileSync(file, 'utf8').split(right).length !== 2)).toEqual([]);
 });
