@@ -1,3 +1,4 @@
+import { createUsageError } from '../lib/errors.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import {
   assertDefinition,
@@ -36,7 +37,7 @@ export interface MachineCaller<Commands, Queries> {
 }
 
 export interface MachineClient<Commands, Queries> extends MachineCaller<Commands, Queries> {
-  /** Closes all connections. */
+  /** Closes all connections. Later calls fail with `usage`. */
   close(): void;
   [Symbol.dispose](): void;
 }
@@ -61,8 +62,20 @@ export function connect<State, Commands, Queries>(
 export function connect(machine: unknown, options: ClientOptions): MachineClient<object, object> {
   assertDefinition(machine);
   const client = createClient(options);
-  const close = () => client.close();
-  return { ...createMachineCaller(machine, client), close, [Symbol.dispose]: close };
+  let isClosed = false;
+  const close = () => {
+    isClosed = true;
+    client.close();
+  };
+  const requireOpen = () => {
+    if (isClosed) throw createUsageError('This client is closed. Nothing was sent.');
+    return client;
+  };
+  const transport: CallTransport = {
+    command: (command, callOptions) => requireOpen().command(command, callOptions),
+    query: (query, callOptions) => requireOpen().query(query, callOptions),
+  };
+  return { ...createMachineCaller(machine, transport), close, [Symbol.dispose]: close };
 }
 
 export function createMachineCaller(

@@ -72,6 +72,8 @@ describe('a defined machine', () => {
     expect(await fourth.queries.jobs(undefined, PATIENT)).toEqual(await client.queries.jobs());
     await expect(fourth.commands.remove(99, PATIENT)).rejects.toEqual(failure('machine-error', 'There is no job 99'));
     expect(first.status().members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter', 'voter']);
+    client.close();
+    await expect(client.commands.add('late')).rejects.toEqual(failure('usage', 'is closed'));
     expectTypeOf(first.commands.add).parameter(0).toEqualTypeOf<string>();
     expectTypeOf(client.queries.jobs).returns.resolves.toEqualTypeOf<Map<number, string>>();
   });
