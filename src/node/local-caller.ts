@@ -59,7 +59,7 @@ export class LocalCaller implements CallTransport {
     }
   }
 
-  /** Refuses new calls, and gives the others time to finish, so that stopping a node leaves no outcome unknown. */
+  /** Refuses new calls, and waits a limited time for the others, whose outcome a stop would leave unknown. */
   async drain(): Promise<void> {
     this.#idle ??= new AbortController();
     if (this.#pendingCount > 0) await sleep(CLIENT_TIMEOUT_MS, this.#idle.signal);
