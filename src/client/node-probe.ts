@@ -4,14 +4,13 @@ import { parseDenial, parseErrorBody } from '../net/http/error-body.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
-import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
 import { sendHttpRequest } from './http-request.ts';
-import { type NodeProbeFailure, type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-result.ts';
+import { type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-result.ts';
 import type { NodeReport } from './protocol/schema.ts';
-import { createTlsConnectError } from './response-outcome.ts';
+import { classifyProbeFailure } from './response-outcome.ts';
 import { parseNodeStatus } from './survey.ts';
 
 /** A generous limit: a typical report is about 10 KB. */
@@ -74,35 +73,6 @@ export class NodeProbe {
   #httpGet(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
     const request = { method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
     return sendHttpRequest(this.#agents, url, { ...request, ...options });
-  }
-}
-
-/** Classifies a failed request, with a reason to show to the user. `PROBE_FAILURE_TYPES` explains the types. */
-export function classifyProbeFailure(
-  url: string,
-  { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
-): NodeProbeFailure {
-  const address = stripScheme(url);
-  if (cause === 'certificate') {
-    const tlsCause = classifyTlsError(code);
-    const error = createTlsConnectError(url, { reason, code });
-    return { type: 'forbidden', reason, error, ...(tlsCause && { denial: { cause: tlsCause } }) };
-  }
-  // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
-  if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
-  const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
-  // `silent`: the connection was accepted, but no response came.
-  if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
-  if (cause === 'time' && waitingFor === 'address')
-    return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
-  switch (code) {
-    case 'ECONNREFUSED':
-      return { type: 'refused', reason: `nothing listens at ${address}` };
-    case 'ENOTFOUND':
-    case 'EAI_AGAIN':
-      return { type: 'unresolved', reason: `the name ${new URL(url).hostname} is not known` };
-    default:
-      return { type: 'unreachable', reason: `there is no connection to ${address}` };
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { stripScheme } from '../lib/node-url.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
@@ -9,6 +10,7 @@ import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { createOutcomeUnknownError, parseCommandResponse, toCommandOutcomeError } from './protocol/command-headers.ts';
 import { parseCommandsResponse } from './protocol/command-lines.ts';
+import type { NodeProbeFailure } from './protocol/probe-result.ts';
 
 /** The outcome of one attempt: `done`, or `again` if the request should be retried. */
 export type AttemptOutcome<T> =
@@ -145,6 +147,35 @@ function createOldReleaseError(server: string, cause: RaftError): RaftError {
     suggestions: ['raft status   # shows the version of each node'],
     cause,
   });
+}
+
+/** Classifies a status request that got no response, for the client's surveys and for all monitors. */
+export function classifyProbeFailure(
+  url: string,
+  { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
+): NodeProbeFailure {
+  const address = stripScheme(url);
+  if (cause === 'certificate') {
+    const tlsCause = classifyTlsError(code);
+    const error = createTlsConnectError(url, { reason, code });
+    return { type: 'forbidden', reason, error, ...(tlsCause && { denial: { cause: tlsCause } }) };
+  }
+  // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
+  if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
+  const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
+  // `silent`: the connection was accepted, but no response came.
+  if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
+  if (cause === 'time' && waitingFor === 'address')
+    return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
+  switch (code) {
+    case 'ECONNREFUSED':
+      return { type: 'refused', reason: `nothing listens at ${address}` };
+    case 'ENOTFOUND':
+    case 'EAI_AGAIN':
+      return { type: 'unresolved', reason: `the name ${new URL(url).hostname} is not known` };
+    default:
+      return { type: 'unreachable', reason: `there is no connection to ${address}` };
+  }
 }
 
 /** Creates the error for a request that failed without a response and had no effect. */

@@ -12,7 +12,12 @@ import { OtherClusterError } from './other-cluster-error.ts';
 import { findNewestConfigStatus, findNewestLeader } from './protocol/leadership.ts';
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ResponseCounts } from './response-counts.ts';
-import { createAllDownError, createExchangeError, createUnexpectedStatusError } from './response-outcome.ts';
+import {
+  classifyProbeFailure,
+  createAllDownError,
+  createExchangeError,
+  createUnexpectedStatusError,
+} from './response-outcome.ts';
 
 /** The response of one server to a status request. */
 export type ServerReport =
@@ -211,8 +216,10 @@ export async function fetchServerReport(
   });
   if (exchange.type === 'failed') {
     const error = createExchangeError(server, exchange);
-    if (error.code !== 'unreachable') return { server, type: 'no-status', error };
-    const isRefused = !exchange.sent && exchange.cause === 'connection';
+    const { type } = classifyProbeFailure(server, exchange);
+    if (type === 'forbidden' || exchange.cause === 'cluster') return { server, type: 'no-status', error };
+    // After a timeout, a retry may still connect.
+    const isRefused = type !== 'silent' && type !== 'stranger' && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }
   const status = exchange.status === 200 ? parseNodeStatus(tryParseJsonBytes(exchange.body)) : undefined;
