@@ -42,9 +42,13 @@ export {
   type MachineDefinition,
   type QueryHandlers,
   type SchemaResult,
+  type Synchronous,
 } from './raft/defined/definition.ts';
+// Public signatures name these types, but only the library implements them. Their members may change.
+export type { KvHistory } from './raft/kv/kv-history.ts';
 export { KvMachine } from './raft/kv/kv-machine.ts';
 export type { KvItem } from './raft/kv/kv-snapshot.ts';
+export type { LeaseTable } from './raft/kv/lease-table.ts';
 export { EchoMachine } from './raft/machine/echo-machine.ts';
 export {
   type LogIndex,

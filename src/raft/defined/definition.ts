@@ -20,6 +20,17 @@ export type CommandHandlers<State> = Readonly<
 /** Synchronous functions that only read the state, by name. */
 export type QueryHandlers<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
 
+/** Turns a handler that returns a promise into a compile error, which shows the text below. */
+export type Synchronous<Handlers> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (...parameters: never) => infer Result
+    ? 0 extends 1 & Result
+      ? unknown // `any` would match every type.
+      : [Extract<Result, PromiseLike<unknown>>] extends [never]
+        ? unknown
+        : 'must not be async'
+    : unknown;
+};
+
 /** The type of the input of a command or query; undefined if it takes none. */
 export type HandlerInput<Handler> = Handler extends (...parameters: infer Parameters) => unknown
   ? Parameters extends [unknown?]
@@ -99,7 +110,10 @@ export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
   Queries extends QueryHandlers<State> = QueryHandlers<State>,
->(definition: MachineDefinition<State, Commands, Queries>): MachineDefinition<State, Commands, Queries> {
+>(
+  definition: MachineDefinition<State, Commands, Queries> &
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
+): MachineDefinition<State, Commands, Queries> {
   assertDefinition(definition);
   return definition;
 }

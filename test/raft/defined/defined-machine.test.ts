@@ -89,6 +89,18 @@ it('infers the types of commands beside their schemas and samples', () => {
   defineMachine({ name: 'sum', state, commands: { add: (_state, text: string) => text }, schemas: { add: number } });
 });
 
+it('refuses a promise as a result at compile time, and no other type', () => {
+  const base = { name: 'sum', state: () => ({ sum: 0 }) };
+  const fail = (): never => {
+    throw new Error('failed');
+  };
+  defineMachine({ ...base, commands: { fail, parse: () => JSON.parse('1'), opaque: (): unknown => 1 } });
+  // @ts-expect-error: an async command.
+  expect(() => defineMachine({ ...base, commands: { add: async (state) => state.sum++ } })).toThrow('add is async');
+  // @ts-expect-error: a query that may return a promise.
+  defineMachine({ ...base, commands: { fail }, queries: { sum: (state) => state.sum || Promise.resolve(0) } });
+});
+
 describe('data of another machine or version', () => {
   it('is refused with both names, and not as damage', () => {
     const [kv, own] = [new SessionMachine(new KvMachine()), start(queue)];
