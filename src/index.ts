@@ -65,6 +65,8 @@ export type { LockHolder, LockState, LockSummary } from './raft/model/lock.ts';
 export type { SessionPlace } from './raft/model/session-command.ts';
 export type { SnapshotInfo } from './raft/model/snapshot.ts';
 export type { Condition, Transaction, Write } from './raft/model/transaction.ts';
+export type { Network } from './raft/ports.ts';
+export type { ServerOptions } from './raft/runtime/server-options.ts';
 export { Server } from './raft/server.ts';
 export type {
   ClientCommand,

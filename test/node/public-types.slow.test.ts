@@ -6,14 +6,8 @@ const ROOT = join(import.meta.dirname, '../..');
 const DIST = join(ROOT, 'dist');
 const ENTRY = join(DIST, 'index.d.ts');
 
-/** Members that only the library itself can use: their arguments and results are its internals. */
-const INTERNAL_MEMBERS = new Set([
-  'Server.constructor',
-  'Server.connect',
-  'KvMachine.constructor',
-  'KvMachine.leaseTable',
-  'KvMachine.[ATTACH]',
-]);
+/** Types that users can name, but whose members only the library uses. */
+const OPAQUE_TYPES = new Set(['KvHistory', 'LeaseTable', 'Network', 'ServerOptions']);
 
 let program: ts.Program;
 
@@ -59,9 +53,10 @@ function listUnexportedTypes(): readonly string[] {
   const reached = new Set(checker.getExportsOfModule(module).map(resolve));
   const missing: string[] = [];
   const visit = (node: ts.Node, owner: ts.Symbol): void => {
+    if (OPAQUE_TYPES.has(owner.name)) return;
     if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) return;
-    if (ts.isClassElement(node) && INTERNAL_MEMBERS.has(`${owner.name}.${node.name?.getText() ?? 'constructor'}`))
-      return;
+    // The symbol is not exported, so users cannot call this method.
+    if (ts.isClassElement(node) && node.name?.getText() === '[ATTACH]') return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     const type = symbol && resolve(symbol);
     if (type !== undefined && isOurNamedType(type) && !reached.has(type)) {
