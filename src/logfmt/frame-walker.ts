@@ -84,7 +84,7 @@ export class FrameWalker {
   }
 
   /** Sets the expected index and minimum term of the next frame. Called at the start of a scan and after damage. */
-  setExpected(next: { readonly index?: bigint; readonly termMin?: bigint }): void {
+  setExpected(next: { readonly index?: bigint | undefined; readonly termMin?: bigint | undefined }): void {
     if (next.index !== undefined) {
       this.#previousIndexHigh = getHigh32(next.index - 1n);
       this.#previousIndexLow = getLow32(next.index - 1n);

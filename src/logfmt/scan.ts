@@ -161,10 +161,7 @@ class LogScanner {
       (violation) => this.#reportOrderViolation(violation),
       options.batchChecker,
     );
-    this.#walker.setExpected({
-      ...(options.firstIndex === undefined ? {} : { index: options.firstIndex }),
-      ...(options.previousTerm === undefined ? {} : { termMin: options.previousTerm }),
-    });
+    this.#walker.setExpected({ index: options.firstIndex, termMin: options.previousTerm });
   }
 
   *scan(): ReadSteps<ScanResult> {
@@ -406,7 +403,7 @@ function* hasLostSector(window: FileWindow, search: SectorSearch, header: RawFra
     // If the sector reaches well past this frame and data follows, the next frame started inside it. No frame starts
     // with that many zeros, so zeros there prove a lost write too.
     const coversNextFrameStart = sectorEnd < search.dataEnd && sectorEnd - endOffset >= NONZERO_PREFIX_BYTES;
-    if ((overlapsFrame || coversNextFrameStart) && (yield* isAllZeros(window, sectorStart, sectorEnd))) return true;
+    if ((overlapsFrame || coversNextFrameStart) && (yield* window.isAllZeros(sectorStart, sectorEnd))) return true;
   }
   return false;
 }
@@ -418,7 +415,7 @@ function* isRestOfSectorLost(
   sectorEnd: number,
   header: RawFrameHeader,
 ): ReadSteps<boolean> {
-  if (!(yield* isAllZeros(window, frameStart, sectorEnd))) return false;
+  if (!(yield* window.isAllZeros(frameStart, sectorEnd))) return false;
   if (sectorEnd - frameStart >= NONZERO_PREFIX_BYTES || header.term === 0n) return true;
   return yield* isOnlyChecksumLost(window, frameStart, sectorEnd - frameStart, header);
 }
@@ -442,12 +439,4 @@ function* isOnlyChecksumLost(
   const differsOutsideLostBytes = lostBits < 32 && difference >>> lostBits !== 0;
   const isSingleBit = (difference & (difference - 1)) === 0;
   return !differsOutsideLostBytes && !isSingleBit;
-}
-
-function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
-  if (!(yield* window.load(from, to - from))) return false;
-  const { bytes, chunkOffset } = window;
-  for (let bufferOffset = from - chunkOffset; bufferOffset < to - chunkOffset; bufferOffset++)
-    if (bytes[bufferOffset] !== 0) return false;
-  return true;
 }

@@ -86,6 +86,14 @@ export class FileWindow {
     if (bytes.length < request.length) this.#fileBytes = position + bytes.length;
     return this.#bytes.length >= length;
   }
+
+  /** Whether the file has only zeros from `from` to `to` (exclusive). False if the file is too short. */
+  *isAllZeros(from: number, to: number): ReadSteps<boolean> {
+    if (!(yield* this.load(from, to - from))) return false;
+    for (let offset = from - this.#chunkOffset; offset < to - this.#chunkOffset; offset++)
+      if (this.#bytes[offset] !== 0) return false;
+    return true;
+  }
 }
 
 function toDataView(bytes: Uint8Array): DataView {

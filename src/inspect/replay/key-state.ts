@@ -16,9 +16,9 @@ export interface KeyStateItem {
   readonly value: Uint8Array | string;
   /** The index of the entry that wrote the value. Only for native logs (this project's). */
   readonly index?: LogIndex;
-  /** The revision that wrote the value. Only for foreign logs (etcd, Consul, Nomad, Vault). */
+  /** The revision or index that wrote the value, if known. Only for foreign logs (etcd, Consul, Nomad, Vault). */
   readonly revision?: number | undefined;
-  /** A description of the value, for display. */
+  /** A one-line description, shown in place of a binary value. */
   readonly words?: string | undefined;
   readonly isSecret?: boolean;
   /** Further metadata that a foreign system shows for the key. */

@@ -1,17 +1,14 @@
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
 import type { ForeignFormat, LogFileLayout } from '../systems/log-format.ts';
-import { createServerFiles } from './foreign/server-files.ts';
+import { createServerFiles, listDirectory } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
 import { readFileSize } from './progress.ts';
-import { createUnreadableLogError } from './read-error.ts';
 
 /** Locates a foreign log (etcd, Consul, Nomad, Vault) at `path`, or else a native one with `locateLog`. */
 export async function locateAnyLog(path: string): Promise<LogLocation> {
@@ -82,14 +79,6 @@ async function locateSegmentedLog(
   const siblings = givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
   const hasLaterSegment = siblings.some(({ name }) => name > givenSegment.name);
   return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };
-}
-
-/** Lists the names in a directory, or none if it does not exist. Errors: `not-permitted`, `disk-failed`. */
-async function listDirectory(directory: string): Promise<readonly string[]> {
-  return await readdir(directory).catch((error: unknown) => {
-    if (isNotFoundError(error)) return [];
-    throw createUnreadableLogError(directory, error);
-  });
 }
 
 /** Returns no bytes if unreadable, but throws `not-permitted`: an inaccessible log must not seem to be missing. */

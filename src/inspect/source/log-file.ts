@@ -37,6 +37,9 @@ export interface ScanHooks {
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
 }
 
+/** Every write to a file changes at least one of these. */
+type SizeAndMtime = { readonly bytes: number; readonly modifiedAtMs: number };
+
 /** Small to limit memory use, because each entry in a chunk becomes an object. */
 const READ_ITEMS_CHUNK_BYTES = 128 * 1024;
 
@@ -59,10 +62,14 @@ export class LogFile {
     }
   }
 
-  /** Returns the file's size and modification time. Every write changes at least one of them. */
-  async readSizeAndMtime(): Promise<{ readonly bytes: number; readonly modifiedAtMs: number }> {
+  async readSizeAndMtime(): Promise<SizeAndMtime> {
     const { size, mtimeMs } = await this.#handle.stat();
     return { bytes: size, modifiedAtMs: mtimeMs };
+  }
+
+  async hasChangedSince(before: SizeAndMtime): Promise<boolean> {
+    const { bytes, modifiedAtMs } = await this.readSizeAndMtime();
+    return bytes !== before.bytes || modifiedAtMs !== before.modifiedAtMs;
   }
 
   /** Scans the whole file for damage, without creating an item for each entry. */
@@ -120,12 +127,8 @@ export class LogFile {
     let filledBytes = 0;
     try {
       while (filledBytes < length) {
-        const { bytesRead } = await this.#handle.read(
-          buffer,
-          filledBytes,
-          length - filledBytes,
-          position + filledBytes,
-        );
+        const missingBytes = length - filledBytes;
+        const { bytesRead } = await this.#handle.read(buffer, filledBytes, missingBytes, position + filledBytes);
         if (bytesRead === 0) break;
         filledBytes += bytesRead;
       }

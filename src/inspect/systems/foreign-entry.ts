@@ -19,7 +19,7 @@ export interface RequestedChange {
   /** A readable multi-line rendering of the value, if the value is binary. */
   readonly text?: string | undefined;
   /** The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path segment. */
-  readonly group?: string;
+  readonly group?: string | undefined;
   /** The check-and-set index: the index at which the key must have been last modified; 0n if it must not exist. */
   readonly ifIndex?: bigint;
 }
@@ -45,11 +45,11 @@ export interface ForeignPayload {
   /** The keys that the entry writes or deletes, in order. A filter matches the entry if it matches any of them. */
   readonly changes: readonly RequestedChange[];
   /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
-  readonly client?: string;
+  readonly client?: string | undefined;
   /** The member that the entry adds, removes or describes, if any. */
-  readonly member?: ForeignMember;
+  readonly member?: ForeignMember | undefined;
   /** The leader's wall-clock time, if the entry records it. */
-  readonly timeMs?: number;
+  readonly timeMs?: number | undefined;
   /** Set only if a command is split across entries: the reassembled command in the last one, null in the others. */
   readonly completeCommand?: Uint8Array | null;
 }
@@ -59,6 +59,8 @@ export interface LogEntry extends RawFrame {
   /** Set only in a foreign log. `command` is then the entry's raw data, which may be empty. */
   readonly foreign?: ForeignDetails;
 }
+
+type OptionalDetails = Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId'>>;
 
 /** The record metadata and the decoded payload that only foreign entries have. */
 export class ForeignDetails {
@@ -76,11 +78,7 @@ export class ForeignDetails {
   constructor(
     decode: () => ForeignPayload,
     recordBytes: number,
-    {
-      crc,
-      unmaskedBytes,
-      splitCommandId,
-    }: Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId'>> = {},
+    { crc, unmaskedBytes, splitCommandId }: OptionalDetails = {},
   ) {
     this.#decode = decode;
     this.recordBytes = recordBytes;

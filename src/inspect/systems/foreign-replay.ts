@@ -1,7 +1,11 @@
 // The interfaces for replaying a foreign log (etcd, Consul, Nomad or Vault) to reconstruct its keys and their
 // history. The start of the log may be missing, so some changes are only assumed or unknown.
 
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
+import type { KeyStateItem } from '../replay/key-state.ts';
 import type { LogEntry } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
@@ -73,19 +77,6 @@ export interface ForeignClock {
   observe(entry: LogEntry): TimeHint | undefined;
 }
 
-/** A key and its value in the replayed state. */
-export interface ForeignItem {
-  readonly key: string;
-  readonly value: Uint8Array;
-  /** The revision or log index of the key's last change; undefined if unknown. */
-  readonly revision: number | undefined;
-  /** A one-line description of a binary value. */
-  readonly words?: string | undefined;
-  readonly isSecret?: boolean;
-  /** Additional attributes of the key, under the names that the system uses. */
-  readonly properties?: Readonly<Record<string, string>>;
-}
-
 export interface ForeignReplayOptions {
   /** Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved state. */
   readonly isComplete: boolean;
@@ -97,7 +88,7 @@ export interface ForeignReplayOptions {
 export interface ForeignReplay {
   apply(entry: LogEntry): ForeignEffect;
   /** Lists the current keys and their values, sorted by key. */
-  listItems(): Iterable<ForeignItem>;
+  listItems(): Iterable<KeyStateItem>;
 }
 
 /** A replay initialized from a saved state, with the index and term of the last entry applied to that state. */
@@ -126,4 +117,10 @@ export function copyOrFingerprint(value: Uint8Array, needsFullValue: boolean): U
   fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);
   fingerprint.writeUInt32BE(crc32(value), RETAINED_PREFIX_BYTES + 4);
   return fingerprint;
+}
+
+/** Formats a value as quoted text or, if it is binary like the encrypted values of Vault and Nomad, as its size. */
+export function formatStoredValue(value: Uint8Array): string {
+  const text = tryDecodeUtf8(value);
+  return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

@@ -1,8 +1,7 @@
 import { ETCD_DATABASE_FORMAT, ETCD_LOG_FORMAT } from './etcd/format.ts';
-import { RAFT_BOLTDB } from './hashicorp/format.ts';
+import { RAFT_BOLTDB, RAFT_WAL } from './hashicorp/format.ts';
 import { MISSING_RAFT_DB_CASES } from './hashicorp/missing-log.ts';
 import { VAULT_STATE } from './hashicorp/vault/database.ts';
-import { RAFT_WAL } from './hashicorp/wal/format.ts';
 import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts';
 
 /** Order matters: a HashiCorp server that has both `raft.db` and `raft/wal` uses `raft.db`. */
@@ -13,6 +12,6 @@ export const STATE_FORMATS: readonly StateFormat[] = [ETCD_DATABASE_FORMAT, VAUL
 
 /** The ways to recognize the data directory of a server whose log is missing. */
 export const MISSING_LOG_CASES: readonly MissingLogCase[] = [
-  ...STATE_FORMATS.map(({ withoutLog }) => withoutLog),
+  ...STATE_FORMATS.map(({ missingLogCase }) => missingLogCase),
   ...MISSING_RAFT_DB_CASES,
 ];

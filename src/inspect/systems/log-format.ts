@@ -31,6 +31,10 @@ export interface ForeignFact {
   readonly value: string;
 }
 
+export function createFact(name: string, value: string | number | bigint): ForeignFact {
+  return { name, value: String(value) };
+}
+
 export function findFact(facts: readonly ForeignFact[], name: string): string | undefined {
   return facts.find((fact) => fact.name === name)?.value;
 }
@@ -139,18 +143,18 @@ export interface DiskUsagePart {
 export interface StateFormat {
   readonly system: string;
   /** Whether a bbolt file with these buckets has this format. */
-  isState(buckets: readonly string[]): boolean;
+  matchesBuckets(buckets: readonly string[]): boolean;
   /** Checks an entire file that no process is writing. */
   check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
-  readSpace(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
+  readDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
-  readKeys?(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
+  readKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
   suggestUsage?(quotedPath: string, report: StateReport): readonly string[];
-  readonly withoutLog: MissingLogCase;
+  readonly missingLogCase: MissingLogCase;
 }
 
 /** How to recognize and recover a server whose log is missing. */
@@ -210,9 +214,9 @@ export interface ForeignFormat {
   createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
-  readonly state?: { readonly path: string; readonly format: StateFormat };
+  readonly state: { readonly path: string; readonly format: StateFormat };
   /** Lists the saved states from which a replay can start, newest first. */
-  listSavedStates?(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
+  listSavedStates(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
   /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
   readonly formatValue?: (value: Uint8Array) => string | undefined;
   readonly quorumLossRecovery: QuorumLossRecovery;

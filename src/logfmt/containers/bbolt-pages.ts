@@ -20,8 +20,8 @@ const META_BYTES = 64;
  */
 const ELEMENT_HEADER_BYTES = 16;
 
-const PAGE_SIZE_MIN = 1024;
 const PAGE_SIZE_MAX = 65_536;
+const PAGE_SIZES: readonly number[] = [1024, 2048, 4096, 8192, 16_384, 32_768, PAGE_SIZE_MAX];
 
 /** The size limit of a page including its overflow. Raft entries are smaller. */
 const OVERFLOW_PAGE_BYTES_MAX = 64 * 1024 * 1024;
@@ -73,7 +73,7 @@ export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_
 export function isBoltFile(bytes: Uint8Array): boolean {
   if (hasMagic(bytes)) return true;
   // The first meta page is damaged, so look for the second one at each possible page size.
-  return listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX).some(
+  return PAGE_SIZES.some(
     (pageSizeGuess) =>
       decodeMeta(bytes.subarray(pageSizeGuess, pageSizeGuess + PAGE_HEADER_BYTES + META_BYTES))?.pageSize ===
       pageSizeGuess,
@@ -88,7 +88,7 @@ function hasMagic(bytes: Uint8Array): boolean {
 export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
   // The second meta page starts at one page size. If the first is damaged, that size is unknown, so try each.
-  const candidatePageSizes = first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
+  const candidatePageSizes = first === undefined ? PAGE_SIZES : [first.pageSize];
   for (const position of candidatePageSizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });
     if (second === undefined) continue;
@@ -151,7 +151,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   const view = new DataView(meta.buffer, meta.byteOffset, META_BYTES);
   const pageSize = getUint32(meta, 8);
   const isValid = view.getBigUint64(56, true) === computeFnv1a(meta.subarray(0, 56));
-  if (!isValid || !listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX).includes(pageSize)) return undefined;
+  if (!isValid || !PAGE_SIZES.includes(pageSize)) return undefined;
   return {
     pageSize,
     rootPageId: getUint64(meta, 16),
@@ -166,10 +166,4 @@ function computeFnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash;
-}
-
-function listPowersOfTwo(from: number, to: number): readonly number[] {
-  const powers: number[] = [];
-  for (let power = from; power <= to; power *= 2) powers.push(power);
-  return powers;
 }

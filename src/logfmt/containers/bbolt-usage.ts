@@ -37,13 +37,8 @@ export function* readPageUsage(
   yield* readBucket(meta.rootPageId, meta, rootVisitor);
   for (const bucket of buckets) {
     const name = decodeUtf8(bucket.key);
-    yield* readAhead(
-      readBucket(
-        decodeBucketRoot(bucket),
-        meta,
-        createVisitor((items) => onItems(name, items)),
-      ),
-    );
+    const visitor = createVisitor((items) => onItems(name, items));
+    yield* readAhead(readBucket(decodeBucketRoot(bucket), meta, visitor));
   }
   const metaAfter = yield* readBoltMeta();
   const allPagesBytes = meta.pageCount * meta.pageSize;

@@ -15,7 +15,7 @@ export async function measureLogAndDatabase(
   onProgress?: OnProgress,
 ): Promise<DiskUsageReport | undefined> {
   const { path, format } = location.segments[0];
-  if (format?.state === undefined) return undefined;
+  if (format === undefined) return undefined;
   const file = join(dirname(path), format.state.path);
   // Ignore errors: log statistics do not need the database.
   const usage = await measureFile(file, format.state.format, onProgress).catch(() => undefined);
@@ -36,7 +36,7 @@ async function measureFile(
   format: StateFormat,
   onProgress: OnProgress = () => {},
 ): Promise<DiskUsageReport | undefined> {
-  const usage = await runFileParser(file, (bytes) => withProgress(format.readSpace(bytes), bytes, onProgress));
+  const usage = await runFileParser(file, (bytes) => withProgress(format.readDiskUsage(bytes), bytes, onProgress));
   return usage && { file, ...usage };
 }
 

@@ -2,8 +2,8 @@ import { sum } from '../../../lib/math.ts';
 import type { Indexer, IndexerOptions, UpdateOptions } from '../../browse/log-indexer.ts';
 import { type RecordLocation, RowIndex } from '../../browse/row-index.ts';
 import { Selector } from '../../entry/selection.ts';
-import type { LogLocation } from '../locate.ts';
-import type { SegmentItem } from '../log-file.ts';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
+import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { ForeignTailReader, type TailItem } from './tail.ts';
 
@@ -44,15 +44,15 @@ export class ForeignIndexer implements Indexer {
     this.rows.startSegment(segment);
     const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
-      this.rows.addForeignEntry(item.frame, { isShown, ...this.#trackSplitCommand(segment, item) });
+      this.rows.addForeignEntry(item.frame, { isShown, ...this.#trackSplitCommand(segment, item.frame) });
     else if (isShown) this.rows.addDamage(item.problem);
     if (!isProvisional) this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
   }
 
   /** For the last part of a multi-entry command, returns the locations of the earlier parts. */
   #trackSplitCommand(
-    segment: SegmentItem['segment'],
-    { frame: { offset, foreign } }: Extract<SegmentItem['item'], { readonly type: 'entry' }>,
+    segment: SegmentFile,
+    { offset, foreign }: LogEntry,
   ): { readonly earlierParts?: readonly RecordLocation[] } {
     if (foreign?.splitCommandId === undefined) return {};
     const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];

@@ -74,13 +74,52 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     }
   }
 
-  toKeyChange(attempt: ChangeAttempt, key: string): ForeignKeyChange {
+  /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
+  toKeyChange({ index, term, op, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
     const { secrets, decodesValues = false } = this.#options;
-    return toForeignKeyChange(attempt, {
-      time: this.#times.estimateTime(attempt.index),
-      shouldMaskValues: secrets?.isMaskingOn === true && this.#secretKeys.has(key),
-      decodeValue: (value) => (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value),
-    });
+    const time = this.#times.estimateTime(index);
+    const shouldMaskValues = secrets?.isMaskingOn === true && this.#secretKeys.has(key);
+    const decodeValue = (value: Uint8Array) =>
+      (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value);
+    const { user = null, member = null, refusal = null } = effect;
+    let description: ChangeDescription | undefined;
+    const getDescription = () => {
+      description ??= change?.describe();
+      return description;
+    };
+    const formatValue = (value: Uint8Array | null | undefined) =>
+      value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : value);
+    return {
+      index: String(index),
+      term: String(term),
+      revision: revision === undefined ? null : String(revision),
+      time: time === undefined ? null : formatUtcTime(time.timeMs),
+      timeIs: time?.precision ?? null,
+      op,
+      caller: user,
+      get program() {
+        return getDescription()?.program ?? null;
+      },
+      member,
+      get change() {
+        const changeDescription = getDescription();
+        if (changeDescription === undefined) return `not changed: ${refusal}`;
+        const summary =
+          shouldMaskValues && changeDescription.text !== ''
+            ? describeMaskedChange(changeDescription, change?.after)
+            : changeDescription.text;
+        // A known revision proves that the change was applied, so no caveat is needed.
+        const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
+        return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
+      },
+      refusal: change === undefined ? refusal : null,
+      get before() {
+        return formatValue(change?.before);
+      },
+      get after() {
+        return formatValue(change?.after);
+      },
+    };
   }
 }
 
@@ -88,14 +127,9 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
     const { key, isInDeletedRange } = change;
-    if (isInDeletedRange !== undefined)
-      sink.add({
-        key,
-        index: frame.index,
-        coversKey: isInDeletedRange,
-        item: toAttempt(frame, effect, change),
-        valueBytes: 0,
-      });
+    if (isInDeletedRange === undefined) continue;
+    const item = toAttempt(frame, effect, change);
+    sink.add({ key, index: frame.index, coversKey: isInDeletedRange, item, valueBytes: 0 });
   }
 }
 
@@ -121,58 +155,6 @@ function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): Chang
 function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): ChangeAttempt {
   const op = change.isOutcomeUnknown ? 'unknown' : change.after === null ? 'delete' : 'put';
   return { index, term, op, effect, change, revision: effect.revision };
-}
-
-interface DisplayOptions {
-  readonly time: TimeHint | undefined;
-  readonly shouldMaskValues: boolean;
-  readonly decodeValue: (value: Uint8Array) => string;
-}
-
-/** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
-function toForeignKeyChange(
-  { index, term, op, effect, change, revision }: ChangeAttempt,
-  { time, shouldMaskValues, decodeValue }: DisplayOptions,
-): ForeignKeyChange {
-  const { user = null, member = null, refusal = null } = effect;
-  let description: ChangeDescription | undefined;
-  const getDescription = () => {
-    description ??= change?.describe();
-    return description;
-  };
-  const formatValue = (value: Uint8Array | null | undefined) =>
-    value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : value);
-  return {
-    index: String(index),
-    term: String(term),
-    revision: revision === undefined ? null : String(revision),
-    time: time === undefined ? null : formatUtcTime(time.timeMs),
-    timeIs: time?.precision ?? null,
-    op,
-    caller: user,
-    get program() {
-      return getDescription()?.program ?? null;
-    },
-    member,
-    get change() {
-      const changeDescription = getDescription();
-      if (changeDescription === undefined) return `not changed: ${refusal}`;
-      const summary =
-        shouldMaskValues && changeDescription.text !== ''
-          ? describeMaskedChange(changeDescription, change?.after)
-          : changeDescription.text;
-      // A known revision proves that the change was applied, so no caveat is needed.
-      const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
-      return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
-    },
-    refusal: change === undefined ? refusal : null,
-    get before() {
-      return formatValue(change?.before);
-    },
-    get after() {
-      return formatValue(change?.after);
-    },
-  };
 }
 
 function describeMaskedChange({ isCreation }: ChangeDescription, after: Uint8Array | null | undefined): string {

@@ -1,8 +1,14 @@
 // Estimates when the entries of a foreign log (etcd, Consul, Nomad, Vault) were written. Only some entries contain a
 // timestamp, called a hint: the entry was written at that time (`exact`), near it (`about`), or later (`after`).
 
+import { stat } from 'node:fs/promises';
+import { maxBigInt } from '../../../lib/math.ts';
 import { findPartitionPoint } from '../../browse/columns.ts';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { TimeHint } from '../../systems/foreign-replay.ts';
+import type { LogLocation } from '../locate.ts';
+import type { LogProgress } from '../progress.ts';
+import { ForeignScan } from './scan.ts';
 
 /** Hints less than this far apart count as approximately the same time. */
 const CLOSE_HINTS_MS_MAX = 60_000;
@@ -64,7 +70,7 @@ export class LogTimes {
     const earlierHint = this.#hints.findLast(({ timeMs, precision }) => precision !== 'after' && timeMs < sinceMs);
     const earlierFileEnd = this.#fileEnds.findLast(({ timeMs }) => timeMs < sinceMs);
     const laterHint = this.#hints.find(({ timeMs }) => timeMs > untilMs);
-    const lastEarlierIndex = [earlierHint?.index ?? 0n, earlierFileEnd?.index ?? 0n].reduce((a, b) => (a > b ? a : b));
+    const lastEarlierIndex = maxBigInt(earlierHint?.index ?? 0n, earlierFileEnd?.index ?? 0n);
     return {
       from: lastEarlierIndex + 1n,
       to: laterHint && laterHint.index - 1n,
@@ -73,7 +79,10 @@ export class LogTimes {
     };
   }
 
-  /** Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. */
+  /**
+   * Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. Unlike
+   * `TimeSearch`, this takes the first candidate if the clock went backwards.
+   */
   findLastEntryAt(timeMs: number, lastIndex: bigint): LastEntryEstimate | undefined {
     if ((this.#fileEnds.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs) return { index: lastIndex };
     const nextHint = this.#hints.find((hint) => hint.timeMs > timeMs);
@@ -103,4 +112,32 @@ export class LogTimes {
     // The previous hint is only a lower bound: much time may have passed since.
     return previousHint && { timeMs: previousHint.timeMs, precision: 'after' };
   }
+}
+
+/** Collects evidence of when the entries of a log such as etcd's were written: timestamps, and file mtimes. */
+export async function readLogTimes(
+  location: LogLocation,
+  progress?: LogProgress,
+): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
+  const clock = location.segments[0].format?.createClock?.();
+  const times = new LogTimes();
+  let lastEntry: LogEntry | undefined;
+  const scan = new ForeignScan(location, {
+    onEntry: (frame) => {
+      lastEntry = frame;
+      const hint = clock === undefined ? getExactTime(frame) : clock.observe(frame);
+      if (hint !== undefined) times.addHint(frame.index, hint);
+    },
+  });
+  for (const segment of location.segments) {
+    for await (const _ of scan.readSegment(segment))
+      if (lastEntry !== undefined) progress?.({ segment, item: { type: 'entry', frame: lastEntry } });
+    if (lastEntry !== undefined) times.addFileEnd(lastEntry.index, (await stat(segment.path)).mtimeMs);
+  }
+  return { times, lastIndex: lastEntry?.index ?? 0n };
+}
+
+function getExactTime({ foreign }: LogEntry): TimeHint | undefined {
+  const timeMs = foreign?.payload.timeMs;
+  return timeMs === undefined ? undefined : { timeMs, precision: 'exact' };
 }

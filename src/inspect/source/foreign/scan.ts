@@ -14,22 +14,32 @@ const REREADS_MAX = 10;
  */
 export class ForeignScan {
   readonly reader: ForeignReader;
-  readonly #visitor: ForeignLogVisitor;
-  readonly #canIndexesRepeat: boolean;
+  readonly #location: LogLocation;
+  readonly #onProblem: ForeignLogVisitor['onProblem'];
   #fileBytes = 0;
   #deferredTailProblem: Problem | undefined;
 
   /** Throws if `location` is not a foreign log. */
-  constructor({ segments: [first] }: LogLocation, visitor: ForeignLogVisitor) {
-    this.#visitor = visitor;
-    if (first.format === undefined) throw new Error(`${first.path} has no format`);
-    this.#canIndexesRepeat = first.format.canIndexesRepeat;
-    const onProblem = (problem: Problem) => this.#handleProblem(problem);
-    this.reader = first.format.createReader({ ...visitor, onProblem });
+  constructor(location: LogLocation, { onEntry = () => {}, onProblem = () => {} }: Partial<ForeignLogVisitor> = {}) {
+    const [{ path, format }] = location.segments;
+    if (format === undefined) throw new Error(`${path} has no format`);
+    this.#location = location;
+    this.#onProblem = onProblem;
+    this.reader = format.createReader({
+      onEntry,
+      onProblem: (problem) => {
+        const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
+        if (format.canIndexesRepeat && isAtEnd) this.#deferredTailProblem = problem;
+        else onProblem(problem);
+      },
+    });
   }
 
   /** Reads one file. Yields after each chunk, so that the caller can process what the visitor received. */
-  async *readSegment(segment: SegmentFile, { segments, end }: LogLocation): AsyncGenerator<void, void> {
+  async *readSegment(
+    segment: SegmentFile,
+    { segments, end }: LogLocation = this.#location,
+  ): AsyncGenerator<void, void> {
     const isLastSegment = end === 'last' && segment === segments.at(-1);
     // Some formats list their segments in a separate file, the catalog, which must be read first.
     const { catalog } = this.reader;
@@ -39,21 +49,20 @@ export class ForeignScan {
       const statsBefore = await file.readSizeAndMtime();
       this.#fileBytes = statsBefore.bytes;
       yield* this.#readOnce(file, { name: segment.name, fileBytes: statsBefore.bytes, isLast: isLastSegment });
-      const statsAfter = await file.readSizeAndMtime();
-      const isUnchanged =
-        statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs;
-      const tailProblem = this.#takeTailProblem();
-      if (tailProblem?.fatal === true && !isUnchanged && rereads < REREADS_MAX) continue;
+      const hasChanged = await file.hasChangedSince(statsBefore);
+      const tailProblem = this.#deferredTailProblem;
+      this.#deferredTailProblem = undefined;
+      if (tailProblem?.fatal === true && hasChanged && rereads < REREADS_MAX) continue;
       if (tailProblem === undefined) return;
-      this.#visitor.onProblem(tailProblem);
+      this.#onProblem(tailProblem);
       yield;
       return;
     }
   }
 
-  async readAll(location: LogLocation, signal?: AbortSignal): Promise<void> {
-    for (const segment of location.segments)
-      for await (const _ of this.readSegment(segment, location)) signal?.throwIfAborted();
+  async readAll(signal?: AbortSignal): Promise<void> {
+    for (const segment of this.#location.segments)
+      for await (const _ of this.readSegment(segment)) signal?.throwIfAborted();
   }
 
   async *#readOnce(file: LogFile, fileInfo: ForeignFile): AsyncGenerator<void, void> {
@@ -65,17 +74,5 @@ export class ForeignScan {
       step = steps.next(new Uint8Array(buffer, byteOffset, length));
       yield;
     }
-  }
-
-  #takeTailProblem(): Problem | undefined {
-    const problem = this.#deferredTailProblem;
-    this.#deferredTailProblem = undefined;
-    return problem;
-  }
-
-  #handleProblem(problem: Problem): void {
-    const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
-    if (!this.#canIndexesRepeat || !isAtEnd) this.#visitor.onProblem(problem);
-    else this.#deferredTailProblem = problem;
   }
 }

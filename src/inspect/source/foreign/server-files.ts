@@ -15,13 +15,7 @@ export function createServerFiles(directory: string, fileBytesMax: number = Numb
   return {
     directory,
     absoluteDirectory: resolve(directory),
-    list: async (path) => {
-      const fullPath = join(directory, path);
-      return await readdir(fullPath).catch((error: unknown) => {
-        if (isNotFoundError(error)) return [];
-        throw createUnreadableLogError(fullPath, error);
-      });
-    },
+    list: (path) => listDirectory(join(directory, path)),
     read: async (path, createParser) =>
       await runFileParser(join(directory, path), (fileBytes) => {
         if (fileBytes > fileBytesMax) throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
@@ -38,17 +32,21 @@ export async function runFileParser<T>(
   path: string,
   createParser: (fileBytes: number) => ReadSteps<T>,
 ): Promise<T | undefined> {
-  const file = await LogFile.open(path).catch((error: unknown) => {
+  await using file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;
     throw error;
   });
   if (file === undefined) return undefined;
-  try {
-    const parser = createParser((await file.readSizeAndMtime()).bytes);
-    let step = parser.next();
-    while (step.done !== true) step = parser.next(await file.read(step.value.position, step.value.length));
-    return step.value;
-  } finally {
-    await file[Symbol.asyncDispose]();
-  }
+  const parser = createParser((await file.readSizeAndMtime()).bytes);
+  let step = parser.next();
+  while (step.done !== true) step = parser.next(await file.read(step.value.position, step.value.length));
+  return step.value;
+}
+
+/** Lists the names in a directory, or none if it does not exist. Errors: `not-permitted`, `disk-failed`. */
+export async function listDirectory(directory: string): Promise<readonly string[]> {
+  return await readdir(directory).catch((error: unknown) => {
+    if (isNotFoundError(error)) return [];
+    throw createUnreadableLogError(directory, error);
+  });
 }

@@ -4,25 +4,24 @@ import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.
 import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexerOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
-import type { ForeignDetails, ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
+import type { ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
 import { type CheckedLog, type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
-import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
-import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
+import type { ReadOptions } from '../read-log.ts';
 import { toPositionJson, toProblemJson, type VerifyOptions, type VerifyProblem, type VerifyReport } from '../verify.ts';
-import { ForeignChangeReplay } from './change-replay.ts';
+import { openChangeReplay } from './change-replay.ts';
 import { measureLogAndDatabase } from './disk-usage.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
-import { readForeignLog } from './read.ts';
-import { readLogTimes } from './read-times.ts';
+import { readLogTimes } from './log-times.ts';
+import { readForeignBatches } from './read.ts';
 import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
 import { openStateReplay } from './state-replay.ts';
-import { ForeignTailReader, type TailItem } from './tail.ts';
+import { ForeignTailer } from './tail.ts';
 
 /** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */
 export class ForeignSource implements LogSource {
@@ -43,8 +42,8 @@ export class ForeignSource implements LogSource {
     return { library, program: isUsedBySeveralProducts ? await this.#detectProgram() : undefined };
   }
 
-  read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
-    return readForeignLog(this.#location, undefined, options);
+  async *read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
+    for await (const batch of readForeignBatches(this.#location, options)) yield* batch;
   }
 
   async createWritesExtractor(): Promise<WritesExtractor> {
@@ -56,24 +55,18 @@ export class ForeignSource implements LogSource {
   }
 
   async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifyOutcome> {
-    const reports = verifyForeignLog(this.#location, options);
-    let step = await reports.next();
-    for (; step.done !== true; step = await reports.next()) yield step.value;
+    const scanResult = yield* verifyForeignLog(this.#location, options);
     // A format without a `layout` keeps its entire log in one file.
     const hasAllFiles = this.#format.layout === undefined || this.#location.kind === 'directory';
-    const checkedLog = { ...step.value, isComplete: hasAllFiles, readMembers: () => this.#readMembers() };
+    const checkedLog = { ...scanResult, isComplete: hasAllFiles, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
-    const {
-      stateReports: stateFileReports,
-      failure,
-      advice,
-      restorable,
-    } = await this.#format.diagnoseStartup(checkedLog, createServerFiles(directory));
-    const ok = checkedLog.ok && failure === undefined && [...stateFileReports.values()].every((state) => state.ok);
+    const files = createServerFiles(directory);
+    const { stateReports, failure, advice, restorable } = await this.#format.diagnoseStartup(checkedLog, files);
+    const ok = checkedLog.ok && failure === undefined && [...stateReports.values()].every((state) => state.ok);
     return {
       ok,
       summary: { system: this.system, facts: checkedLog.facts },
-      states: [...stateFileReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
+      states: [...stateReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
       failure,
       advice,
       restorable,
@@ -91,7 +84,7 @@ export class ForeignSource implements LogSource {
   async replay(request: ReplayRequest): Promise<LogReplay> {
     return request.goal === 'state'
       ? await openStateReplay(this.#location, this.#format, request)
-      : new ForeignChangeReplay(this.#location, this.#format, request);
+      : openChangeReplay(this.#location, this.#format, request);
   }
 
   async estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined> {
@@ -108,9 +101,9 @@ export class ForeignSource implements LogSource {
 
   /** Scans the log until an entry reveals which program wrote it. */
   async #detectProgram(): Promise<string | undefined> {
-    const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
+    const scan = new ForeignScan(this.#location);
     for (const segment of this.#location.segments) {
-      for await (const _ of scan.readSegment(segment, this.#location)) {
+      for await (const _ of scan.readSegment(segment)) {
         const program = findFact(scan.reader.facts, 'program');
         if (program !== undefined) return program;
       }
@@ -122,8 +115,8 @@ export class ForeignSource implements LogSource {
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const lastSegment = this.#location.segments.at(-1);
     if (!this.#format.recordsClusterId || lastSegment === undefined) return undefined;
-    const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
-    for await (const _ of scan.readSegment(lastSegment, this.#location));
+    const scan = new ForeignScan(this.#location);
+    for await (const _ of scan.readSegment(lastSegment));
     return scan.reader;
   }
 
@@ -134,8 +127,7 @@ export class ForeignSource implements LogSource {
       if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
     };
     for (const member of await this.#readSnapshotMembers()) mergeMember(member);
-    const onEntry = ({ foreign }: { readonly foreign?: ForeignDetails }) => mergeMember(foreign?.payload.member);
-    await new ForeignScan(this.#location, { onEntry, onProblem: () => {} }).readAll(this.#location);
+    await new ForeignScan(this.#location, { onEntry: ({ foreign }) => mergeMember(foreign?.payload.member) }).readAll();
     return members;
   }
 
@@ -150,34 +142,6 @@ export class ForeignSource implements LogSource {
       .at(-1);
     if (newest === undefined) return [];
     return layout.decodeMembers(await readBytes(join(directory, newest), 0, ETCD_SNAPSHOT_BYTES_MAX));
-  }
-}
-
-/** Reads what is appended to a foreign log, like `tail -f`. */
-class ForeignTailer implements LogTailer {
-  readonly #tailReader: ForeignTailReader;
-  /** Damage that the previous poll found at the tail. It may be a write in progress. */
-  #suspectedDamage: TailItem | undefined;
-
-  constructor(location: LogLocation) {
-    this.#tailReader = new ForeignTailReader(location);
-  }
-
-  async *poll(): AsyncGenerator<TailEvent, void> {
-    // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
-    let confirmedDamage = this.#suspectedDamage;
-    for await (const items of this.#tailReader.poll()) {
-      confirmedDamage = undefined;
-      this.#suspectedDamage = undefined;
-      for (const tailItem of items) {
-        if (!tailItem.isProvisional) yield { type: 'item', ...tailItem };
-        else if (tailItem.item.type === 'problem' && !isUnfinishedTail(tailItem.item.problem))
-          this.#suspectedDamage = tailItem;
-      }
-    }
-    if (confirmedDamage === undefined) return;
-    this.#suspectedDamage = undefined;
-    yield { type: 'item', ...confirmedDamage };
   }
 }
 
@@ -199,7 +163,7 @@ export async function* verifyForeignLog(
   for (const segment of location.segments) {
     reportBuilder = new SegmentReportBuilder();
     const bytes = await readFileSize(segment.path);
-    for await (const _ of scan.readSegment(segment, location))
+    for await (const _ of scan.readSegment(segment))
       onProgress?.(earlierSegmentsBytes + reportBuilder.lastEntryOffset, totalBytes);
     earlierSegmentsBytes += bytes;
     const report = reportBuilder.toReport(segment, bytes);

@@ -4,7 +4,9 @@ import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { createGunzip } from 'node:zlib';
+import { EMPTY_BYTES, startsWith } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
+import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
@@ -32,7 +34,7 @@ const HASHICORP_LOG_BUCKET = 'logs';
 /** Log files may legitimately be empty or all zeros. Any other file is expected to be a backup or a database. */
 const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
 
-const GZIP_MAGIC = [0x1f, 0x8b] as const;
+const GZIP_MAGIC = Uint8Array.of(0x1f, 0x8b);
 
 /** Returns undefined for files that are not state files. Errors: `not-permitted`, `disk-failed`. */
 export async function checkStateFile(
@@ -40,11 +42,11 @@ export async function checkStateFile(
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<StateFileCheck | undefined> {
-  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
+  const head = await readHeadOrNothing(path);
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
-  const format = STATE_FORMATS.find(({ isState }) => isState(bucketNames));
+  const format = STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
   if (format === undefined && !bucketNames.includes(HASHICORP_LOG_BUCKET) && basename(path) !== HASHICORP_LOG_FILE) {
     const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
     const advice = ['If it is a backup, use another one.'];
@@ -74,9 +76,8 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
 }
 
 export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
-  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
-  const bucketNames = isBoltFile(head) ? await readBucketNames(path) : [];
-  return STATE_FORMATS.find(({ isState }) => isState(bucketNames));
+  const bucketNames = isBoltFile(await readHeadOrNothing(path)) ? await readBucketNames(path) : [];
+  return STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
 }
 
 /** Reads the keys in a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
@@ -85,8 +86,7 @@ export async function readStateFileKeys(
   isRequested: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
   const readKeys = (await detectStateFormat(path))?.readKeys;
-  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
-  if (readKeys === undefined && !isGzip(head)) return undefined;
+  if (readKeys === undefined && !isGzip(await readHeadOrNothing(path))) return undefined;
   const savedState =
     readKeys === undefined
       ? await readBackupKeys(path, isRequested)
@@ -110,8 +110,12 @@ async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFile
   return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
 }
 
+function readHeadOrNothing(path: string): Promise<Uint8Array> {
+  return readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => EMPTY_BYTES);
+}
+
 function isGzip(bytes: Uint8Array): boolean {
-  return GZIP_MAGIC.every((byte, i) => bytes[i] === byte);
+  return startsWith(bytes, GZIP_MAGIC);
 }
 
 /** Checks a compressed backup of Consul, Nomad or Vault. Returns undefined for any other file. */
@@ -136,8 +140,7 @@ async function readBackupKeys(path: string, isRequested: (key: string) => boolea
   const { ok, facts } = checker.finish(await decompressIntoChecker(path, checker, () => {}));
   const { replay } = loader;
   if (!checker.mayBeBackup || !ok || replay === undefined) return undefined;
-  const [index, term] = ['index', 'term'].map((name) => BigInt(findFact(facts, name) ?? 0));
-  return { replay, index: index ?? 0n, term: term ?? 0n };
+  return { replay, index: BigInt(findFact(facts, 'index') ?? 0), term: BigInt(findFact(facts, 'term') ?? 0) };
 }
 
 /** Returns a description of the damage if decompression fails. Errors: `not-permitted`, `disk-failed`. */
@@ -158,7 +161,7 @@ async function decompressIntoChecker(
     }
     return undefined;
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? error.code : undefined;
+    const code = getSystemErrorCode(error);
     if (code === 'Z_BUF_ERROR') return 'its end is missing';
     if (code === 'Z_DATA_ERROR') return 'its compressed data are damaged';
     throw error;

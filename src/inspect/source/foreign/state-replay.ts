@@ -3,12 +3,12 @@ import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
-import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
+import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { ForeignRecorder } from './key-history.ts';
 import type { LastEntryEstimate } from './log-times.ts';
+import { readLogTimes } from './log-times.ts';
 import { readForeignBatches } from './read.ts';
-import { readLogTimes } from './read-times.ts';
 import { createServerFiles } from './server-files.ts';
 
 /**
@@ -27,12 +27,12 @@ export async function openStateReplay(
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, isRequested: needsValue });
   let startsFromNonEmptyState = false;
-  const onInitialStateChecked = (reader: ForeignReader) => {
-    startsFromNonEmptyState = reader.startsFromNonEmptyState === true;
+  const onInitialState = (isNonEmpty: boolean) => {
+    startsFromNonEmptyState = isNonEmpty;
   };
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     let { index: appliedIndex } = start;
-    for await (const batch of readForeignBatches(location, onInitialStateChecked)) {
+    for await (const batch of readForeignBatches(location, { onInitialState })) {
       for (const segmentItem of batch) {
         progress?.(segmentItem);
         const { item } = segmentItem;
@@ -72,7 +72,7 @@ async function findSavedState(
   isRequested: StateRequest['needsValue'],
 ): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
-  for (const candidate of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
+  for (const candidate of (await format?.listSavedStates(createServerFiles(dirname(path)))) ?? []) {
     const isAfterTarget = targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
     const saved = isAfterTarget ? undefined : await candidate.read(isRequested);
     const index = saved?.index ?? candidate.index;

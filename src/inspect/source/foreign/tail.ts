@@ -1,6 +1,8 @@
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { locateAnyLog } from '../locate-any.ts';
 import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
+import type { LogTailer, TailEvent } from '../native-tailer.ts';
+import { isUnfinishedTail } from '../read-log.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
@@ -54,5 +56,33 @@ export class ForeignTailReader {
     });
     this.#pendingItems = [];
     return items;
+  }
+}
+
+/** Reads what is appended to a foreign log, like `tail -f`. */
+export class ForeignTailer implements LogTailer {
+  readonly #tailReader: ForeignTailReader;
+  /** Damage that the previous poll found at the tail. It may be a write in progress. */
+  #suspectedDamage: TailItem | undefined;
+
+  constructor(location: LogLocation) {
+    this.#tailReader = new ForeignTailReader(location);
+  }
+
+  async *poll(): AsyncGenerator<TailEvent, void> {
+    // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
+    let confirmedDamage = this.#suspectedDamage;
+    for await (const items of this.#tailReader.poll()) {
+      confirmedDamage = undefined;
+      this.#suspectedDamage = undefined;
+      for (const tailItem of items) {
+        if (!tailItem.isProvisional) yield { type: 'item', ...tailItem };
+        else if (tailItem.item.type === 'problem' && !isUnfinishedTail(tailItem.item.problem))
+          this.#suspectedDamage = tailItem;
+      }
+    }
+    if (confirmedDamage === undefined) return;
+    this.#suspectedDamage = undefined;
+    yield { type: 'item', ...confirmedDamage };
   }
 }

@@ -52,7 +52,7 @@ function createPayload(
     kind: 'foreign',
     shownKind,
     changes,
-    ...(member === undefined ? {} : { member }),
+    member,
     get description() {
       return describe();
     },
@@ -111,7 +111,7 @@ function summarizeV2Request(request: ProtoMessage): RequestSummary {
 
 /** Keyed by field number in etcdserverpb.InternalRaftRequest. Excludes puts, deletes and transactions. */
 const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
-  3: (range) => describeRead(range),
+  3: describeRead,
   7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
   8: (lease) => `grant lease ${formatEtcdId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
   9: (lease) => `revoke lease ${formatEtcdId(lease.getUint64(1))}`,
@@ -171,7 +171,7 @@ function summarizePut(put: ProtoMessage): RequestSummary {
       {
         op: 'put',
         key,
-        ...buildGroupField(key),
+        group: findResourcePrefix(key),
         get value() {
           return decodeUtf8(value);
         },
@@ -190,12 +190,6 @@ export function findResourcePrefix(key: string): string | undefined {
   return RESOURCE_PREFIX_PATTERN.exec(key)?.[0];
 }
 
-/** Returns the property that groups a Kubernetes key under its resource type in statistics. */
-function buildGroupField(key: string): Pick<RequestedChange, 'group'> {
-  const group = findResourcePrefix(key);
-  return group === undefined ? {} : { group };
-}
-
 function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
   const key = deleteRange.getString(1);
   const rangeEnd = deleteRange.getBytes(2);
@@ -211,7 +205,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
     changes: [
       isRange
         ? { op: 'delete-range', key, value: '', isInDeletedRange: isInRange }
-        : { op: 'delete', key, value: '', ...buildGroupField(key) },
+        : { op: 'delete', key, value: '', group: findResourcePrefix(key) },
     ],
   };
 }

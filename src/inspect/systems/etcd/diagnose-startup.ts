@@ -25,18 +25,13 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   // `isComplete`: the entire log was checked. For a single WAL file, the member's other files do not matter.
   const memberFiles = log.isComplete ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
-  const reportsByPath = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
+  const stateReports = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   if (failure === undefined && log.ok) {
-    if (memberFiles === undefined) return { stateReports: reportsByPath, advice: [] };
-    return {
-      stateReports: reportsByPath,
-      advice: [
-        ...(database === undefined ? [MISSING_DATABASE_WARNING] : []),
-        ...(await suggestStrayFileRecovery(files)),
-      ],
-    };
+    if (memberFiles === undefined) return { stateReports, advice: [] };
+    const warnings = database === undefined ? [MISSING_DATABASE_WARNING] : [];
+    return { stateReports, advice: [...warnings, ...(await suggestStrayFileRecovery(files))] };
   }
   const commandArgs = await collectMemberCommandArgs(log, files, database);
   const remedySteps = {
@@ -45,7 +40,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
-    stateReports: reportsByPath,
+    stateReports,
     failure: failure?.text,
     advice: [...(failure?.notes ?? []), ...remedySteps],
     // `add again` means that the member was removed. Its database no longer lists it, so do not offer a restore.

@@ -4,12 +4,9 @@
 import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
 import type { FileWindow, ReadSteps } from '../../../logfmt/window.ts';
-import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './wal-record.ts';
+import { decodeRecordHead, LENGTH_FIELD_BYTES, RECORD_HEAD_BYTES, type RecordHead } from './wal-record.ts';
 
 const SECTOR_BYTES = 512;
-
-/** The size of the field that starts a record: 7 bytes for the length, then one that encodes the padding. */
-const LENGTH_FIELD_BYTES = 8;
 
 /** A complete WAL record. `data` is a view of the window's buffer. */
 export interface WalRecord {
@@ -37,7 +34,7 @@ export function getBufferedRecord(window: FileWindow, offset: number): WalRecord
   return { offset, head, data: window.bytes.subarray(dataStart, dataStart + head.dataBytes) };
 }
 
-export interface RecordSearch {
+interface RecordSearch {
   readonly fromOffset: number;
   /** The offset at which the file's trailing zeros begin. */
   readonly dataEndOffset: number;
@@ -89,13 +86,8 @@ export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boo
   if (end > window.fileBytes) return true;
   for (let from = offset + LENGTH_FIELD_BYTES; from < end; ) {
     const to = Math.min(end, (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES);
-    if (yield* isAllZeros(window, from, to)) return true;
+    if (yield* window.isAllZeros(from, to)) return true;
     from = to;
   }
   return false;
-}
-
-function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
-  if (!(yield* window.load(from, to - from))) return false;
-  return window.bytes.subarray(from - window.chunkOffset, to - window.chunkOffset).every((byte) => byte === 0);
 }

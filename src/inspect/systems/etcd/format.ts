@@ -7,6 +7,7 @@ import { diagnoseEtcdStartup, findRestorableDatabase, suggestRecoveryWithoutWal 
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
+import { ETCD_DATABASE_PATH } from './member-files.ts';
 import { checkEtcdDatabase } from './replay/database.ts';
 import { EtcdEffectReplay } from './replay/effects.ts';
 import { readSavedKeys } from './replay/saved-keys.ts';
@@ -25,13 +26,13 @@ const SNAP_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
 
 export const ETCD_DATABASE_FORMAT: StateFormat = {
   system: 'etcd',
-  isState: (buckets) => buckets.includes('key') && buckets.includes('meta'),
+  matchesBuckets: (buckets) => buckets.includes('key') && buckets.includes('meta'),
   check: checkEtcdDatabase,
-  readSpace: readEtcdDiskUsage,
+  readDiskUsage: readEtcdDiskUsage,
   readKeys: readSavedKeys,
   suggestRepair: suggestOtherBackup,
   suggestUsage: suggestRestoreWithoutHash,
-  withoutLog: {
+  missingLogCase: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
     findRestorable: findRestorableDatabase,
@@ -77,8 +78,10 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   maskSecrets: maskEtcdSecrets,
   createWritesExtractor: createEtcdWritesExtractor,
   createReplay: EtcdEffectReplay.create,
-  state: { path: '../snap/db', format: ETCD_DATABASE_FORMAT },
-  listSavedStates: (files) => [{ read: (isRequested) => files.read('../snap/db', () => readSavedKeys(isRequested)) }],
+  state: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
+  listSavedStates: (files) => [
+    { read: (isRequested) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(isRequested)) },
+  ],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: FORCE_NEW_CLUSTER_RECOVERY,
   diagnoseStartup: diagnoseEtcdStartup,

@@ -2,10 +2,7 @@
 
 import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
-
-/** The prefix of a protobuf-encoded Kubernetes object. A runtime.Unknown envelope follows (type = 1, object = 2). */
-const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
-const OPEN_BRACE = 0x7b;
+import { OPEN_BRACE, PROTOBUF_PREFIX } from './kubernetes/describe-object.ts';
 
 /** The namespace in which each Kubernetes node has a Lease that it renews every 10 s. */
 const NODE_LEASE_NAMESPACE = encodeUtf8('kube-node-lease');

@@ -95,10 +95,8 @@ async function findNewestSnapshotIndex(
   { snapshots, commitIndex }: StartupWalReader,
 ): Promise<number> {
   const committedSnapshots = snapshots.filter(({ index }) => index <= commitIndex);
-  for (const name of snapshotNames
-    .filter((name) => name.endsWith('.snap'))
-    .toSorted()
-    .reverse()) {
+  const names = snapshotNames.filter((name) => name.endsWith('.snap')).sort();
+  for (const name of names.reverse()) {
     const snapshot = await files.read(`${SNAP_DIRECTORY}/${name}`, function* (length) {
       return decodeSnapshotPosition(yield { position: 0, length });
     });

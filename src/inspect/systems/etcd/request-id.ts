@@ -6,7 +6,7 @@ import type { ForeignMember, LogEntry } from '../foreign-entry.ts';
 import type { TimeHint } from '../foreign-replay.ts';
 import { formatEtcdId } from './describe-entry.ts';
 import { findKubernetesWriteTimeMs } from './kubernetes/describe-object.ts';
-import { decodeEtcdRequest, decodeNonV3RequestId, type EtcdRequest, type RequestHeader } from './request.ts';
+import { decodeEtcdRequest, decodeNonV3RequestId, type EtcdRequest } from './request.ts';
 
 const COUNTER_BITS = 8;
 
@@ -63,7 +63,7 @@ export class RequestOrigins {
     if (name !== undefined) this.#namesByIdSuffix.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
   }
 
-  findMemberName({ id }: Pick<RequestHeader, 'id'>): string | undefined {
+  findMemberName(id: bigint): string | undefined {
     const memberIdSuffix = id >> 48n;
     return id === 0n ? undefined : (this.#namesByIdSuffix.get(memberIdSuffix) ?? `…${formatEtcdId(memberIdSuffix)}`);
   }

@@ -75,7 +75,8 @@ export interface EtcdRequest {
 }
 
 const NO_HEADER: RequestHeader = { id: 0n, user: '', authRevision: 0 };
-const HEADER_FIELD = 100;
+/** The field number of the header in etcdserverpb.InternalRaftRequest. */
+export const HEADER_FIELD = 100;
 
 export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   const reader = new FieldReader(bytes);

@@ -7,9 +7,7 @@ import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
 import { CONF_CHANGE_REMOVE_MEMBER, ENTRY_CONF_CHANGE } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
-
-/** The size of the field that starts a record: 7 bytes for the length, then one that encodes the padding. */
-const LENGTH_FIELD_BYTES = 8;
+import { LENGTH_FIELD_BYTES } from './wal-record.ts';
 
 /** The types of WAL records. A state record holds the hard state and the commit index. */
 const METADATA_RECORD = 1;

@@ -1,4 +1,5 @@
 import { SCAN_CHUNK_BYTES, TERM_JUMP_MAX } from '../../../lib/limits.ts';
+import { maxBigInt } from '../../../lib/math.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
@@ -6,16 +7,10 @@ import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
+import { createFact } from '../log-format.ts';
 import { formatEtcdId } from './describe-entry.ts';
 import { decodeWalEntry } from './entry.ts';
-import {
-  findNextRecord,
-  getBufferedRecord,
-  isTornRecord,
-  type RecordSearch,
-  readWalRecord,
-  type WalRecord,
-} from './find-record.ts';
+import { findNextRecord, getBufferedRecord, isTornRecord, readWalRecord, type WalRecord } from './find-record.ts';
 import { decodeEtcdRequest } from './request.ts';
 import { RECORD_HEAD_BYTES, type RecordType } from './wal-record.ts';
 
@@ -69,7 +64,6 @@ export class WalReader implements ForeignReader {
 
   get facts(): readonly ForeignFact[] {
     const { term, vote, commit } = this.#hardState;
-    const createFact = (name: string, value: bigint | string) => ({ name, value: String(value) });
     return [
       ...(this.#member === undefined
         ? []
@@ -118,11 +112,8 @@ export class WalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const nextRecord = yield* findNextRecord(
-        window,
-        this.#buildRecordSearch(record, { offset, dataEnd }),
-        searchBudget,
-      );
+      const search = { fromOffset: offset + 8, dataEndOffset: dataEnd, previousCrcs: this.#listPossibleCrcs(record) };
+      const nextRecord = yield* findNextRecord(window, search, searchBudget);
       // etcd may have been writing this record during the first read, so read it again.
       const reread = yield* readWalRecord(new FileWindow(file.fileBytes, RECORD_HEAD_BYTES), offset);
       const wasInvalid = record === undefined || !this.#hasValidCrc(record);
@@ -151,7 +142,7 @@ export class WalReader implements ForeignReader {
   /** Reports committed entries that are missing at the end of the log. etcd refuses to start without them. */
   #checkCommitIndex(offset: number): void {
     const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
-    const lastIndex = lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
+    const lastIndex = maxBigInt(lastEntry?.index ?? 0n, snapshotIndex);
     const { commit } = this.#hardState;
     if (isGapAllowed || commit <= lastIndex) return;
     const detail = `the log ends with entry ${lastIndex}, but entries up to ${commit} are committed`;
@@ -194,7 +185,7 @@ export class WalReader implements ForeignReader {
     const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
     // Reject a huge term: a `state` record with a damaged type decodes as an entry whose term is a member ID.
     if (entry === undefined || entry.term > (lastEntry?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
-    const lastIndex = lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
+    const lastIndex = maxBigInt(lastEntry?.index ?? 0n, snapshotIndex);
     if (!isGapAllowed && entry.index > lastIndex + 1n) {
       const detail = `index ${entry.index} follows ${lastIndex}`;
       const location = { offset: record.offset, length: 0, index: lastIndex + 1n };
@@ -212,17 +203,11 @@ export class WalReader implements ForeignReader {
     return true;
   }
 
-  #buildRecordSearch(
-    record: WalRecord | undefined,
-    { offset, dataEnd }: { readonly offset: number; readonly dataEnd: number },
-  ): RecordSearch {
+  /** Either the stored checksum or the data of a record is damaged. The intact one gives the running CRC, so try both. */
+  #listPossibleCrcs(record: WalRecord | undefined): readonly number[] {
+    if (record === undefined) return [];
     const { runningCrc } = this.#progress;
-    // Either the stored checksum or the data is damaged. The intact one gives the running CRC, so try both.
-    const previousCrcs =
-      record === undefined
-        ? []
-        : [record.head.crc, ...(runningCrc === undefined ? [] : [crc32c(record.data, runningCrc)])];
-    return { fromOffset: offset + 8, dataEndOffset: dataEnd, previousCrcs };
+    return runningCrc === undefined ? [record.head.crc] : [record.head.crc, crc32c(record.data, runningCrc)];
   }
 
   /** Identifies a damaged record in a message, by the entry that it holds or follows. */

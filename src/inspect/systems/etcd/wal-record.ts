@@ -13,7 +13,7 @@ import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
  *
  * The `crc` field is the CRC-32C of the data of all records so far, so records can only be verified in order.
  */
-const LENGTH_FIELD_BYTES = 8;
+export const LENGTH_FIELD_BYTES = 8;
 
 /** The number of bytes needed to decode a `RecordHead`. */
 export const RECORD_HEAD_BYTES = 24;

@@ -3,28 +3,19 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { findUnusedName, type QuorumLossRecovery } from '../log-format.ts';
 import type { Program } from './command-summary.ts';
-import { CONSUL_COMMANDS } from './consul/operator-commands.ts';
-import { NOMAD_COMMANDS } from './nomad/operator-commands.ts';
-import type { OperatorCommands } from './operator-commands.ts';
-import { VAULT_COMMANDS } from './vault/operator-commands.ts';
-
-const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = {
-  Consul: CONSUL_COMMANDS,
-  Nomad: NOMAD_COMMANDS,
-  Vault: VAULT_COMMANDS,
-};
+import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 
 /** What a server's files show about it. */
 export interface ServerDetails {
-  readonly id: string | undefined;
+  readonly id?: string | undefined;
   /** Whether it is certainly the only server of its cluster. */
-  readonly isOnlyServer: boolean;
+  readonly isOnlyServer?: boolean;
   /** The data directory, quoted for a shell; undefined if the log is a copy outside of one. */
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
   readonly existingFileNames: readonly string[];
   /** The path of an intact `vault.db` or of the newest snapshot, relative to the data directory. */
-  readonly localStatePath: string | undefined;
+  readonly localStatePath?: string | undefined;
 }
 
 /** On startup, Consul, Nomad and Vault take their members from `peers.json`, and then delete the file. */
@@ -125,10 +116,7 @@ function suggestMoveAside(
     .map((name) => `${directory}/${name}`)
     .join(' ');
   const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
-  return {
-    asideDirectory,
-    lines: [`mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`],
-  };
+  return { asideDirectory, lines: [`mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`] };
 }
 
 function indent(lines: readonly string[]): readonly string[] {

@@ -1,7 +1,8 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { TarReader } from '../../../logfmt/containers/tar.ts';
-import { Sha256 } from '../../../logfmt/sha256.ts';
+import { createSha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
+import { createFact } from '../log-format.ts';
 import type { Program } from './command-summary.ts';
 
 /** The files in a backup: the two files of a snapshot, and their checksums. */
@@ -19,7 +20,7 @@ const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 const END_BLOCKS = 2;
 
 interface ArchivedFile {
-  readonly hash: Sha256;
+  readonly hash: ReturnType<typeof createSha256>;
   readonly prefix: Uint8Array;
 }
 
@@ -38,7 +39,7 @@ export class BackupChecker {
 
   feed(chunk: Uint8Array): void {
     for (const { name, bytes } of this.#archive.feed(chunk)) {
-      const { hash, prefix } = this.#files.get(name) ?? { hash: new Sha256(), prefix: EMPTY_BYTES };
+      const { hash, prefix } = this.#files.get(name) ?? { hash: createSha256(), prefix: EMPTY_BYTES };
       hash.update(bytes);
       if (name === STATE_FILE) this.#onStateChunk(bytes);
       const prefixExtension = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - prefix.length);
@@ -82,7 +83,7 @@ export class BackupChecker {
     return [META_FILE, STATE_FILE, CHECKSUMS_FILE].flatMap((name) => {
       const file = this.#files.get(name);
       if (file === undefined) return `it has no ${name}`;
-      return name === CHECKSUMS_FILE || file.hash.finish() === checksumsByName.get(name)
+      return name === CHECKSUMS_FILE || file.hash.digest('hex') === checksumsByName.get(name)
         ? []
         : `the checksum of ${name} does not match`;
     });
@@ -97,12 +98,8 @@ export class BackupChecker {
 
   #listMetadataFacts(): readonly ForeignFact[] {
     try {
-      const {
-        Index: index,
-        Term: term,
-        Size: stateBytes,
-      } = JSON.parse(tryDecodeUtf8(this.#getFilePrefix(META_FILE)) ?? '');
-      return Object.entries({ index, term, stateBytes }).map(([name, value]) => ({ name, value: String(value) }));
+      const meta = JSON.parse(tryDecodeUtf8(this.#getFilePrefix(META_FILE)) ?? '');
+      return [createFact('index', meta.Index), createFact('term', meta.Term), createFact('stateBytes', meta.Size)];
     } catch {
       // The file is damaged, which the checksums already report.
       return [];

@@ -159,13 +159,7 @@ export class BoltReader implements ForeignReader {
       const region = { offset: valueOffset, length: 0, fatal: false };
       if (entry === undefined || entry.index !== index) {
         const detail = `entry ${index ?? ''} cannot be decoded`;
-        this.#visitor.onProblem({
-          kind: 'damaged-page',
-          offset: valueOffset,
-          length: value.length,
-          detail,
-          fatal: true,
-        });
+        this.#visitor.onProblem({ kind: 'damaged-page', ...region, length: value.length, detail, fatal: true });
         this.#isGapAllowed = true;
         continue;
       }

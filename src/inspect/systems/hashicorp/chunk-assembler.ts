@@ -11,7 +11,6 @@ const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 export interface RecordInfo {
   readonly offset: number;
   readonly recordBytes: number;
-  readonly crc?: number;
 }
 
 /** ChunkInfo of hashicorp/go-raftchunking, from an entry's extensions. `chunkNumber` starts at 0. */
@@ -31,18 +30,16 @@ export class ChunkAssembler {
   #bufferedBytes = 0;
 
   /** Converts entries, which must come in log order. The payload of a last chunk describes the complete command. */
-  toLogEntry(storedEntry: HashicorpEntry, { offset, recordBytes, crc }: RecordInfo): LogEntry {
+  toLogEntry(storedEntry: HashicorpEntry, { offset, recordBytes }: RecordInfo): LogEntry {
     const { index, term, data } = storedEntry;
     const chunk = decodeChunkInfo(storedEntry);
-    const completeCommand = chunk === undefined ? data : this.#addChunk(chunk, storedEntry);
-    const decodePayload = () => {
-      if (completeCommand === undefined) return createPartialCommandPayload(storedEntry, chunk);
-      return {
-        ...decodeHashicorpPayload({ ...storedEntry, data: completeCommand }),
-        ...(chunk === undefined ? {} : { completeCommand }),
-      };
+    const completeCommand = chunk && this.#addChunk(chunk, storedEntry);
+    const decodePayload = (): ForeignPayload => {
+      if (chunk === undefined) return decodeHashicorpPayload(storedEntry);
+      if (completeCommand === undefined) return createChunkPayload(storedEntry, chunk);
+      return { ...decodeHashicorpPayload({ ...storedEntry, data: completeCommand }), completeCommand };
     };
-    const foreign = new ForeignDetails(decodePayload, recordBytes, { crc, splitCommandId: chunk?.commandId });
+    const foreign = new ForeignDetails(decodePayload, recordBytes, { splitCommandId: chunk?.commandId });
     return { offset, index, term, command: data, foreign };
   }
 
@@ -77,14 +74,7 @@ function decodeChunkInfo({ extensions }: HashicorpEntry): ChunkInfo | undefined 
   return chunk.chunkNumber < chunk.chunkCount ? chunk : undefined;
 }
 
-function createPartialCommandPayload({ timeMs }: HashicorpEntry, chunk: ChunkInfo | undefined): ForeignPayload {
-  const description = chunk === undefined ? '' : `part ${chunk.chunkNumber + 1} of ${chunk.chunkCount} of a command`;
-  return {
-    kind: 'foreign',
-    shownKind: 'command',
-    description,
-    changes: [],
-    completeCommand: null,
-    ...(timeMs === undefined ? {} : { timeMs }),
-  };
+function createChunkPayload({ timeMs }: HashicorpEntry, { chunkNumber, chunkCount }: ChunkInfo): ForeignPayload {
+  const description = `part ${chunkNumber + 1} of ${chunkCount} of a command`;
+  return { kind: 'foreign', shownKind: 'command', description, changes: [], completeCommand: null, timeMs };
 }

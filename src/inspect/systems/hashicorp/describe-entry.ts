@@ -1,6 +1,7 @@
 // Describes the entries of a hashicorp/raft log, whichever program wrote them.
 
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { tryParseJson } from '../../../lib/json.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
 import { type CommandSummary, formatByteCount, formatMsgpackValue, formatTextOrSize } from './command-summary.ts';
@@ -11,27 +12,21 @@ import { summarizeVaultCommand } from './vault/describe-command.ts';
 
 /** The entry kind for each `LogType` of hashicorp/raft. Types 2 and 3 are no longer written. */
 const KINDS_BY_LOG_TYPE = ['command', 'noop', 'configuration', 'configuration', 'noop', 'configuration'] as const;
+export const COMMAND_LOG_TYPE = 0;
 const BARRIER_LOG_TYPE = 4;
 export const CONFIGURATION_LOG_TYPE = 5;
 
 /** Decodes the data of an entry. Never fails: unrecognized data is described by its length. */
-export function decodeHashicorpPayload({
-  type,
-  data,
-  timeMs,
-}: Pick<HashicorpEntry, 'type' | 'data' | 'timeMs'>): ForeignPayload {
-  const commonFields = {
-    kind: 'foreign',
-    shownKind: KINDS_BY_LOG_TYPE[type] ?? 'unknown',
-    ...(timeMs === undefined ? {} : { timeMs }),
-  } as const;
-  if (commonFields.shownKind === 'command') {
+export function decodeHashicorpPayload(entry: Pick<HashicorpEntry, 'type' | 'data' | 'timeMs'>): ForeignPayload {
+  const { type, data, timeMs } = entry;
+  const shownKind = KINDS_BY_LOG_TYPE[type] ?? 'unknown';
+  if (shownKind === 'command') {
     const { description, changes, client } = summarizeCommand(data);
-    return { ...commonFields, description, changes, ...(client === undefined ? {} : { client }) };
+    return { kind: 'foreign', shownKind, timeMs, description, changes, client };
   }
-  const entryDescription =
+  const description =
     type === CONFIGURATION_LOG_TYPE ? describeConfiguration(data) : type === BARRIER_LOG_TYPE ? 'barrier' : '';
-  return { ...commonFields, description: entryDescription, changes: [] };
+  return { kind: 'foreign', shownKind, timeMs, description, changes: [] };
 }
 
 export function summarizeCommand(data: Uint8Array): CommandSummary {
@@ -70,13 +65,8 @@ export function decodeConfiguredServers(data: Uint8Array): readonly ConfiguredSe
 function summarizeJsonCommand(data: Uint8Array): CommandSummary | undefined {
   const text = tryDecodeUtf8(data);
   if (text === undefined || !text.startsWith('{')) return undefined;
-  try {
-    const { op, key, value }: { op?: unknown; key?: unknown; value?: unknown } = JSON.parse(text);
-    if (typeof key !== 'string') return undefined;
-    const change = { op: typeof op === 'string' ? op : '', key, value: typeof value === 'string' ? value : '' };
-    return { description: text, changes: [change] };
-  } catch {
-    // A command does not have to be JSON.
-    return undefined;
-  }
+  const { op, key, value } = Object(tryParseJson(text));
+  if (typeof key !== 'string') return undefined;
+  const change = { op: typeof op === 'string' ? op : '', key, value: typeof value === 'string' ? value : '' };
+  return { description: text, changes: [change] };
 }

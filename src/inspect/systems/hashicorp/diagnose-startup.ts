@@ -44,7 +44,7 @@ export async function diagnoseHashicorpStartup(
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   const failureBesidesDamage = log.isComplete
     ? (store.failure ??
-      findMissingVaultState(log, files, { state, program }) ??
+      (program === 'Vault' ? findMissingVaultState(log, files, state) : undefined) ??
       findStateFailure(log, state, isOutsideDataDirectory) ??
       (await findLogBehindState(log, state, store)))
     : undefined;
@@ -52,11 +52,10 @@ export async function diagnoseHashicorpStartup(
     log.first === undefined ? 'would not start, because its log is damaged' : store.damageConsequence;
   const failure = failureBesidesDamage ?? (log.ok ? undefined : damageConsequence);
   if (failure === undefined) {
-    const [intactReports, damagedReports] = [true, false].map((ok) =>
-      [...state.reports].filter(([, each]) => each.ok === ok),
-    );
+    const intactReports = [...state.reports].filter(([, { ok }]) => ok);
+    const damagedReports = [...state.reports].filter(([, { ok }]) => !ok);
     const fallbackText = state.index === undefined ? 'from its log' : 'with the one before';
-    const damageWarnings = (damagedReports ?? []).map(
+    const damageWarnings = damagedReports.map(
       ([path, { problems }]) =>
         `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallbackText}.`,
     );
@@ -65,10 +64,7 @@ export async function diagnoseHashicorpStartup(
       advice: [...damageWarnings, ...describeMissingFiles(log, state, program)],
     };
   }
-  const server = {
-    ...(await collectServerDetails(log, files, { state, store, program })),
-    existingFileNames,
-  };
+  const server = { ...(await collectServerDetails(log, files, { state, store, program })), existingFileNames };
   const advice =
     program === undefined
       ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
@@ -115,11 +111,11 @@ async function findLogBehindState(
 function findMissingVaultState(
   { last }: CheckedLog,
   { directory }: ServerFiles,
-  context: { readonly state: StartupState; readonly program: Program | undefined },
+  { reports }: StartupState,
 ): string | undefined {
-  if (context.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory)) return undefined;
+  if (last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory)) return undefined;
   // A `vault.db` counts as present if it is damaged or has keys.
-  const hasState = [...context.state.reports.values()].some(({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0');
+  const hasState = [...reports.values()].some(({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0');
   if (hasState) return undefined;
   return `also needs ${VAULT_DATABASE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
 }

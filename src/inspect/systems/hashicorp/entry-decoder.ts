@@ -3,6 +3,7 @@ import type { ForeignFact } from '../log-format.ts';
 import { ChunkAssembler, type RecordInfo } from './chunk-assembler.ts';
 import type { Program } from './command-summary.ts';
 import {
+  COMMAND_LOG_TYPE,
   CONFIGURATION_LOG_TYPE,
   type ConfiguredServer,
   decodeConfiguredServers,
@@ -30,8 +31,11 @@ export class EntryDecoder {
   decode(storedEntry: HashicorpEntry, location: RecordInfo): LogEntry {
     if (storedEntry.type === CONFIGURATION_LOG_TYPE)
       this.#servers = decodeConfiguredServers(storedEntry.data) ?? this.#servers;
-    // Type 0 is a command.
-    if (storedEntry.type === 0 && this.#program === undefined && this.#examinedCommandCount < EXAMINED_COMMANDS_MAX) {
+    if (
+      storedEntry.type === COMMAND_LOG_TYPE &&
+      this.#program === undefined &&
+      this.#examinedCommandCount < EXAMINED_COMMANDS_MAX
+    ) {
       this.#examinedCommandCount++;
       this.#program = summarizeCommand(storedEntry.data).program;
     }

@@ -1,50 +1,116 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
+import type { EntryWrites, KeyWrite, LogEntry, RequestedChange } from '../foreign-entry.ts';
 import type { ForeignFormat } from '../log-format.ts';
 import { PEERS_JSON_RECOVERY } from './advice.ts';
 import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
 import { HashicorpReplay } from './program-replay.ts';
+import type { HashicorpEntry } from './raft-log.ts';
 import { listSavedStates } from './saved-states.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
+import { parseSnapshotIndex } from './snapshots.ts';
 import { VAULT_STATE } from './vault/database.ts';
-import { extractHashicorpWrites } from './writes.ts';
+import { findWalOpenFailure } from './wal/catalog.ts';
+import { decodeRaftWalEntry } from './wal/entry.ts';
+import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './wal/segment.ts';
+import { RaftWalReader, readLastWalIndex } from './wal/wal-reader.ts';
+
+/** What the two log stores of hashicorp/raft have in common. */
+const COMMON_FORMAT = {
+  library: 'hashicorp/raft',
+  isUsedBySeveralProducts: true,
+  recordsClusterId: false,
+  hasPerServerFirstEntry: true,
+  maskSecrets: maskHashicorpSecrets,
+  createWritesExtractor: () => extractHashicorpWrites,
+  createReplay: (options) => new HashicorpReplay(options),
+  quorumLossRecovery: PEERS_JSON_RECOVERY,
+} satisfies Partial<ForeignFormat>;
 
 /**
  * The log of hashicorp/raft in a raft-boltdb file, as used by Consul, Nomad, Vault and others. The bucket `logs`
  * contains one entry per index, and the bucket `conf` the term and the vote. Entries have no checksums.
  */
 export const RAFT_BOLTDB: ForeignFormat = {
+  ...COMMON_FORMAT,
   system: 'raft-boltdb',
-  library: 'hashicorp/raft',
-  isUsedBySeveralProducts: true,
   logDirectories: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
   file: 'raft.db',
   matchesFileHeader: isBoltFile,
   canIndexesRepeat: false,
-  recordsClusterId: false,
-  hasPerServerFirstEntry: true,
   createReader: (visitor) => new BoltReader(visitor),
   measureRecord: measureMsgpack,
-  decodeEntry: (bytes, offset, earlierChunks = []) => {
-    const assembler = new ChunkAssembler();
-    const decodeRecord = (record: Uint8Array) => {
-      const recordBytes = measureMsgpack(record);
-      const storedEntry = decodeBoltEntry(record.subarray(0, recordBytes));
-      return storedEntry && assembler.toLogEntry(storedEntry, { offset, recordBytes });
-    };
-    return [...earlierChunks, bytes].map(decodeRecord).at(-1);
-  },
-  maskSecrets: maskHashicorpSecrets,
-  createWritesExtractor: () => extractHashicorpWrites,
-  createReplay: (options) => new HashicorpReplay(options),
+  decodeEntry: createEntryDecoder((bytes) => {
+    const recordBytes = measureMsgpack(bytes);
+    return { storedEntry: decodeBoltEntry(bytes.subarray(0, recordBytes)), recordBytes };
+  }),
   listSavedStates: async (files) => await listSavedStates('.', files),
   state: { path: '../vault.db', format: VAULT_STATE },
-  quorumLossRecovery: PEERS_JSON_RECOVERY,
   diagnoseStartup: (log, files) =>
     diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
       damageConsequence: 'may not start on this log, or fail later when it needs the damaged entries',
     }),
 };
+
+/** The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault. */
+export const RAFT_WAL: ForeignFormat = {
+  ...COMMON_FORMAT,
+  system: 'raft-wal',
+  logDirectories: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
+  matchesFileHeader: isRaftWalSegment,
+  layout: {
+    parseFirstIndex: (name) => parseWalSegmentName(name)?.firstIndex,
+    snapshots: '../snapshots',
+    parseSnapshotIndex,
+    decodeMembers: () => [],
+  },
+  canIndexesRepeat: true,
+  createReader: (visitor) => new RaftWalReader(visitor),
+  measureRecord: measureWalFrame,
+  decodeEntry: createEntryDecoder((bytes) => {
+    const frame = decodeWalFrame(bytes);
+    return { storedEntry: frame && decodeRaftWalEntry(frame.data), recordBytes: frame?.frameBytes ?? 0 };
+  }),
+  listSavedStates: async (files) => await listSavedStates('..', files),
+  state: { path: '../../vault.db', format: VAULT_STATE },
+  diagnoseStartup: async (log, files) =>
+    await diagnoseHashicorpStartup(log, files, {
+      raftDirectory: '..',
+      damageConsequence:
+        'would start on this log, because it checks only the last write. But it would lack entries or use damaged ones',
+      failure: await findWalOpenFailure(files),
+      readLastIndex: () => readLastWalIndex(files),
+    }),
+};
+
+/** Builds `decodeEntry` from a store's record decoder. The earlier chunks of a split command are decoded first. */
+function createEntryDecoder(
+  decodeRecord: (bytes: Uint8Array) => {
+    readonly storedEntry: HashicorpEntry | undefined;
+    readonly recordBytes: number;
+  },
+): ForeignFormat['decodeEntry'] {
+  return (bytes, offset, earlierChunks = []) => {
+    const assembler = new ChunkAssembler();
+    return [...earlierChunks, bytes]
+      .map(decodeRecord)
+      .map(({ storedEntry, recordBytes }) => storedEntry && assembler.toLogEntry(storedEntry, { offset, recordBytes }))
+      .at(-1);
+  };
+}
+
+const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
+
+/** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */
+function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
+  const { shownKind: kind = 'unknown', client, changes = [] } = foreign?.payload ?? {};
+  return { kind, client, changes: changes.map(toKeyWrite) };
+}
+
+function toKeyWrite({ op, key, group, value, bytes, isRead }: RequestedChange): KeyWrite {
+  const valueBytes = OPERATIONS_WITH_VALUE.has(op) ? (bytes?.length ?? Buffer.byteLength(value)) : undefined;
+  return { op, key, group, isRead: isRead === true, valueBytes };
+}

@@ -1,15 +1,8 @@
 import { encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralize } from '../../../lib/text/pluralize.ts';
-import { quoteValue } from '../../../lib/text/quote.ts';
+import type { KeyStateItem } from '../../replay/key-state.ts';
 import type { LogEntry, RequestedChange } from '../foreign-entry.ts';
-import type {
-  ForeignChange,
-  ForeignEffect,
-  ForeignItem,
-  ForeignReplay,
-  ForeignReplayOptions,
-} from '../foreign-replay.ts';
-import { copyOrFingerprint } from '../foreign-replay.ts';
+import type { ForeignChange, ForeignEffect, ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
+import { copyOrFingerprint, formatStoredValue } from '../foreign-replay.ts';
 
 interface StoredItem {
   readonly value: Uint8Array;
@@ -33,11 +26,8 @@ export class KeyReplay implements ForeignReplay {
     this.#isRequested = isRequested;
   }
 
-  apply({ index, foreign: foreignDetails }: LogEntry): ForeignEffect {
-    const payload = foreignDetails?.payload;
-    const requestedChanges = payload?.changes ?? [];
-    const timeField =
-      payload?.timeMs === undefined ? {} : { time: { timeMs: payload.timeMs, precision: 'exact' as const } };
+  apply({ index, foreign }: LogEntry): ForeignEffect {
+    const requestedChanges = foreign?.payload.changes ?? [];
     const conditionalChanges = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);
     const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
     const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
@@ -47,8 +37,8 @@ export class KeyReplay implements ForeignReplay {
         return ifIndex === item.assumedPreviousIndex;
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
     });
-    if (hasFailedCondition) return { changes: [], refusal: 'its condition was false', ...timeField };
-    return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)), ...timeField };
+    if (hasFailedCondition) return { changes: [], refusal: 'its condition was false' };
+    return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)) };
   }
 
   /** Sets a key without reporting a change, as when loading a saved state. */
@@ -60,7 +50,7 @@ export class KeyReplay implements ForeignReplay {
     });
   }
 
-  *listItems(): Generator<ForeignItem> {
+  *listItems(): Generator<KeyStateItem> {
     for (const key of [...this.#items.keys()].sort()) {
       const item = this.#items.get(key);
       if (item === undefined) continue;
@@ -92,15 +82,9 @@ export class KeyReplay implements ForeignReplay {
       if (isAssumed) this.#seenKeys?.delete(deletedKey);
       else this.#seenKeys?.add(deletedKey);
       if (before === undefined && isKnown) return [];
-      return [
-        {
-          key: deletedKey,
-          before: (isKnown && before?.value) || null,
-          after: null,
-          assumption: isAssumed ? CONDITION_ASSUMPTION : isKnown ? undefined : 'it existed',
-          describe: () => ({ text: 'DELETED' }),
-        },
-      ];
+      const assumption = isAssumed ? CONDITION_ASSUMPTION : isKnown ? undefined : 'it existed';
+      const describe = () => ({ text: 'DELETED' });
+      return [{ key: deletedKey, before: (isKnown && before?.value) || null, after: null, assumption, describe }];
     });
   }
 
@@ -120,10 +104,4 @@ export class KeyReplay implements ForeignReplay {
     });
     return { key, before, after: bytes, assumption: isAssumed ? CONDITION_ASSUMPTION : undefined, describe };
   }
-}
-
-/** Formats a value as quoted text or, if it is binary like the encrypted values of Vault and Nomad, as its size. */
-export function formatStoredValue(value: Uint8Array): string {
-  const text = tryDecodeUtf8(value);
-  return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

@@ -1,4 +1,11 @@
-import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
+import {
+  decodeMsgpack,
+  isMsgpackMap,
+  type MsgpackMap,
+  type MsgpackValue,
+  measureMsgpack,
+} from '../../../logfmt/containers/msgpack.ts';
+import { formatMsgpackValue } from './command-summary.ts';
 
 /** A command as Consul and Nomad write it: one byte for the message type, then the fields in MessagePack. */
 export interface MsgpackCommand {
@@ -28,4 +35,24 @@ function extractBody(data: Uint8Array): Uint8Array {
   if (!(wrapper instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;
   const afterKind = wrapper.subarray(measureMsgpack(wrapper));
   return afterKind.length > 0 && measureMsgpack(afterKind) === afterKind.length ? afterKind : body;
+}
+
+/** Returns a field as text, or an empty string if it is missing. */
+export function getTextField(fields: MsgpackMap, name: string): string {
+  return formatMsgpackValue(fields.get(name));
+}
+
+export function getUint64Field(fields: MsgpackMap, name: string): bigint {
+  const value = fields.get(name);
+  return typeof value === 'number' || typeof value === 'bigint' ? BigInt(value) : 0n;
+}
+
+export function getMapField(fields: MsgpackMap, name: string): MsgpackMap | undefined {
+  const value = fields.get(name);
+  return isMsgpackMap(value) ? value : undefined;
+}
+
+export function getListField(fields: MsgpackMap, name: string): readonly MsgpackValue[] {
+  const list = fields.get(name);
+  return Array.isArray(list) ? list : [];
 }

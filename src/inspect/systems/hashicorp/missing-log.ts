@@ -18,7 +18,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
   const dataDirectory = findQuotedDataDirectory(files);
-  const server = { id: undefined, isOnlyServer: false, dataDirectory, existingFileNames: await files.list('..') };
+  const server = { dataDirectory, existingFileNames: await files.list('..') };
   if (preventsStart)
     return [
       `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,

@@ -2,11 +2,8 @@ import { concatBytes, decodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/describe-command.ts';
-import { decodeHashicorpPayload } from './describe-entry.ts';
+import { COMMAND_LOG_TYPE, decodeHashicorpPayload } from './describe-entry.ts';
 import { isSecretValue } from './secret-values.ts';
-
-/** The `LogType` of a command in hashicorp/raft. */
-const COMMAND_LOG_TYPE = 0;
 
 /** Masks the secrets in Consul's and Nomad's messages. Vault's values are already encrypted. */
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {

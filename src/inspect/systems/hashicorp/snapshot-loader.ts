@@ -6,9 +6,7 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import type { ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
-import { ConsulReplay } from './consul/replay.ts';
-import { KeyReplay } from './key-replay.ts';
+import type { ForeignReplay } from '../foreign-replay.ts';
 import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
 import { HashicorpReplay } from './program-replay.ts';
@@ -25,9 +23,7 @@ const VAULT_KEY_TAG = 0x0a;
  * varint (whose last byte is below 0x80).
  */
 export class SnapshotLoader {
-  readonly #options: ForeignReplayOptions;
-  readonly #keyReplay: KeyReplay;
-  #consulReplay: ConsulReplay | undefined;
+  readonly #replay: HashicorpReplay;
   #pendingBytes: Uint8Array = EMPTY_BYTES;
   #neededBytes = 1;
   /** The row decoder for the snapshot's format; undefined until the format has been detected. */
@@ -35,16 +31,13 @@ export class SnapshotLoader {
   #isDamaged = false;
 
   constructor(isRequested: (key: string) => boolean) {
-    this.#options = { isComplete: true, isRequested };
-    this.#keyReplay = new KeyReplay(this.#options);
+    this.#replay = new HashicorpReplay({ isComplete: true, isRequested });
   }
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
   get replay(): ForeignReplay | undefined {
     const isFullyLoaded = this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
-    return isFullyLoaded
-      ? new HashicorpReplay(this.#options, { consulReplay: this.#consulReplay, keyReplay: this.#keyReplay })
-      : undefined;
+    return isFullyLoaded ? this.#replay : undefined;
   }
 
   feed(chunk: Uint8Array): void {
@@ -75,8 +68,7 @@ export class SnapshotLoader {
     if (header === undefined) return measureMsgpack(bytes);
     this.#decodeRow = (rest) => this.#decodeMsgpackRow(rest);
     // Only Consul's header has `LastIndex`. Nomad's is empty.
-    if (isMsgpackMap(header.value) && header.value.has('LastIndex'))
-      this.#consulReplay = new ConsulReplay(this.#options);
+    if (isMsgpackMap(header.value) && header.value.has('LastIndex')) this.#replay.startConsulReplay();
     return { length: header.length, apply: () => {} };
   }
 
@@ -88,9 +80,10 @@ export class SnapshotLoader {
   }
 
   #restoreRow(type: number, fields: MsgpackValue): void {
-    if (this.#consulReplay !== undefined) return this.#consulReplay.restore({ type, fields });
+    const { consulReplay, keyReplay } = this.#replay;
+    if (consulReplay !== undefined) return consulReplay.restore({ type, fields });
     const variable = decodeNomadVariable(fields);
-    if (variable !== undefined) this.#keyReplay.restore(variable.key, variable.bytes, variable.modifyIndex);
+    if (variable !== undefined) keyReplay.restore(variable.key, variable.bytes, variable.modifyIndex);
   }
 
   #decodeVaultRow(bytes: Uint8Array): RowOrNeededBytes {
@@ -101,7 +94,7 @@ export class SnapshotLoader {
     if (length > bytes.length) return length;
     const row = ProtoMessage.decode(bytes.subarray(varintBytes, length));
     // In a Vault row, key = 1 and value = 2.
-    const apply = () => row && this.#keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
+    const apply = () => row && this.#replay.keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
     return row === undefined ? 0 : { length, apply };
   }
 }

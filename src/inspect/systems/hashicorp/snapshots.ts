@@ -93,19 +93,11 @@ export async function findSnapshotProblem(
 function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefined> {
   const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
   try {
-    const {
-      Size: stateBytes,
-      CRC: crc,
-      Configuration: configuration,
-    }: Partial<Record<string, unknown>> = JSON.parse(text ?? '');
-    if (typeof stateBytes !== 'number' || typeof crc !== 'string') return undefined;
-    const { Servers: servers }: { Servers?: unknown } = configuration ?? {};
-    const serverList = Array.isArray(servers) ? servers : [];
-    return {
-      stateBytes,
-      crc,
-      servers: formatServerList(serverList.map(({ ID: id, Address: address }) => ({ id, address }))),
-    };
+    const meta = JSON.parse(text ?? '');
+    if (typeof meta.Size !== 'number' || typeof meta.CRC !== 'string') return undefined;
+    const servers: unknown = meta.Configuration?.Servers;
+    const serverList = Array.isArray(servers) ? servers.map(({ ID: id, Address: address }) => ({ id, address })) : [];
+    return { stateBytes: meta.Size, crc: meta.CRC, servers: formatServerList(serverList) };
   } catch {
     // The caller reports the file as damaged.
     return undefined;

@@ -2,12 +2,15 @@
 // `getString` are protobuf field numbers.
 
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { findOwnValue } from '../../../../lib/json.ts';
+import { findOwnValue, tryParseJson } from '../../../../lib/json.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { decodeKubernetesTimeMs, flattenKubernetesObject } from './kubernetes-fields.ts';
 
 /** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
-const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
+export const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
+
+/** The first byte of an object that is stored as JSON. */
+export const OPEN_BRACE = 0x7b;
 
 /** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
 const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
@@ -98,8 +101,6 @@ export function findKubernetesKind(value: Uint8Array): string | undefined {
   return value[0] === OPEN_BRACE ? parseJsonResource(value)?.kind : undefined;
 }
 
-const OPEN_BRACE = 0x7b;
-
 function decodeProtobufObject(bytes: Uint8Array): KubernetesObject | undefined {
   const envelope = ProtoMessage.decode(bytes);
   const kind = envelope?.getMessage(1)?.getString(2);
@@ -120,12 +121,8 @@ function parseJsonResource(value: Uint8Array): JsonResource | undefined {
   const text = tryDecodeUtf8(value);
   // This cheap test rejects most other JSON without parsing it.
   if (text === undefined || !/"kind"\s*:\s*"/.test(text)) return undefined;
-  try {
-    const json: JsonResource = JSON.parse(text);
-    return typeof json.kind === 'string' ? json : undefined;
-  } catch {
-    return undefined;
-  }
+  const json: JsonResource = Object(tryParseJson(text));
+  return typeof json.kind === 'string' ? json : undefined;
 }
 
 function decodeCustomResource(value: Uint8Array): KubernetesObject | undefined {

@@ -10,6 +10,7 @@ import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
+import { createFact } from '../../log-format.ts';
 import { parseMemberAttributes } from '../describe-entry.ts';
 import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
@@ -72,7 +73,6 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
   const checkedAspects = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
-    // Name-value pairs for the report.
     facts: [
       // Omit these numbers for a damaged or changing file, because they would be wrong.
       ...(problemsInPages.length === 0 && !isBeingWritten
@@ -89,10 +89,6 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
     consistentIndex,
     members,
   };
-}
-
-function createFact(name: string, value: number | string) {
-  return { name, value: String(value) };
 }
 
 function* readDatabaseContents(): ReadSteps<DatabaseContents> {

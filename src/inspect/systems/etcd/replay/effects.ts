@@ -1,13 +1,12 @@
-import { areBytesEqual, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { pluralize } from '../../../../lib/text/pluralize.ts';
-import { quoteValue } from '../../../../lib/text/quote.ts';
+import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
+import type { KeyStateItem } from '../../../replay/key-state.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import {
   type ForeignChange,
   type ForeignEffect,
-  type ForeignItem,
   type ForeignReplay,
   type ForeignReplayOptions,
+  formatStoredValue,
   UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
 import { formatEtcdId } from '../describe-entry.ts';
@@ -53,17 +52,17 @@ export class EtcdEffectReplay implements ForeignReplay {
     );
   }
 
-  apply({ command, foreign: etcdDetails }: LogEntry): ForeignEffect {
+  apply({ command, foreign }: LogEntry): ForeignEffect {
     const request = decodeEtcdRequest(command);
     const changedMember =
-      request === undefined || request.operation.type === 'other' ? etcdDetails?.payload.member : undefined;
+      request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
     if (changedMember !== undefined) this.#origins.addMember(changedMember);
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
     const { header } = request;
     const { changes, refusal, revokedLease } = this.#replay.apply(request);
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
-    const receivingMemberName = this.#origins.findMemberName(header);
+    const receivingMemberName = this.#origins.findMemberName(header.id);
     return {
       changes: changes
         .filter(({ key, coversKey }) => coversKey !== undefined || this.#isRequested(key))
@@ -76,7 +75,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     };
   }
 
-  *listItems(): Generator<ForeignItem> {
+  *listItems(): Generator<KeyStateItem> {
     for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
       if (item === undefined) continue;
@@ -86,7 +85,6 @@ export class EtcdEffectReplay implements ForeignReplay {
         key: decodeKeyText(key),
         value,
         revision: modRevision,
-        // A one-line summary of the value.
         words: object && summarizeKubernetesObject(object),
         isSecret: isKubernetesSecret(decodeKeyText(key), value),
       };
@@ -134,17 +132,13 @@ function describeChange(
   if (after === null) return 'DELETED';
   if (after === UNKNOWN_VALUE) return 'written again, unchanged';
   if (before === null || before === UNKNOWN_VALUE) {
-    const summary = newObject === undefined ? formatValue(after) : summarizeKubernetesObject(newObject);
+    const summary = newObject === undefined ? formatStoredValue(after) : summarizeKubernetesObject(newObject);
     return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
   const oldObject = decodeKubernetesObject(before);
-  if (newObject === undefined || oldObject === undefined) return `${formatValue(before)} -> ${formatValue(after)}`;
+  if (newObject === undefined || oldObject === undefined)
+    return `${formatStoredValue(before)} -> ${formatStoredValue(after)}`;
   const diffText = describeObjectDiff(oldObject, newObject);
   if (diffText !== '') return diffText;
   return areBytesEqual(before, after) ? 'written again, unchanged' : `${newObject.kind} changed`;
-}
-
-function formatValue(value: Uint8Array): string {
-  const text = tryDecodeUtf8(value);
-  return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

@@ -196,13 +196,10 @@ function listRequiredAccesses(operation: Operation, leases: LeaseLookup): readon
       const writes = [key, ...leases.listLeaseKeys(lease)].map(toWriteAccess);
       return returnsPreviousValue ? [...writes, ['read', { key, end: EMPTY_KEY }]] : writes;
     }
-    case 'delete':
-      return operation.returnsPreviousValue
-        ? [
-            ['read', operation],
-            ['write', operation],
-          ]
-        : [['write', operation]];
+    case 'delete': {
+      const write: RequiredAccess = ['write', operation];
+      return operation.returnsPreviousValue ? [['read', operation], write] : [write];
+    }
     case 'range':
       return [['read', operation]];
     case 'transaction':

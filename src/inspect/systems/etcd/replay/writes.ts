@@ -3,7 +3,7 @@ import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
 import { findKubernetesWriter } from '../kubernetes-writer.ts';
-import { decodeEtcdRequest, decodeNonV3RequestId } from '../request.ts';
+import { decodeEtcdRequest, decodeNonV3RequestId, HEADER_FIELD } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 
 /**
@@ -27,8 +27,8 @@ export function createEtcdWritesExtractor(members: readonly ForeignMember[]): Wr
 }
 
 /** Handles an entry that is not a put, a delete or a transaction. */
-function extractFromOtherEntry({ command, foreign: etcdDetails }: LogEntry, origins: RequestOrigins): EntryWrites {
-  const { shownKind: kind = 'unknown', member: changedMember, changes = [] } = etcdDetails?.payload ?? {};
+function extractFromOtherEntry({ command, foreign }: LogEntry, origins: RequestOrigins): EntryWrites {
+  const { shownKind: kind = 'unknown', member: changedMember, changes = [] } = foreign?.payload ?? {};
   if (changedMember !== undefined) origins.addMember(changedMember);
   const header = decodeEtcdRequest(command)?.header;
   return {
@@ -39,7 +39,7 @@ function extractFromOtherEntry({ command, foreign: etcdDetails }: LogEntry, orig
 }
 
 function describeReceivingMember(origins: RequestOrigins, id: bigint): string | undefined {
-  const member = origins.findMemberName({ id });
+  const member = origins.findMemberName(id);
   return member && `via ${member}`;
 }
 
@@ -47,8 +47,6 @@ function describeReceivingMember(origins: RequestOrigins, id: bigint): string | 
 const PUT_FIELD = 2;
 const DELETE_FIELD = 3;
 const TRANSACTION_FIELD = 4;
-/** The field number of the header in etcdserverpb.InternalRaftRequest. */
-const HEADER_FIELD = 100;
 
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
 class PartialRequest {

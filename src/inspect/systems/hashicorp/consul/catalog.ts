@@ -1,6 +1,6 @@
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import { formatMsgpackValue } from '../command-summary.ts';
-import { getListField, getMapField, getTextField } from './fields.ts';
+import { getListField, getMapField, getTextField } from '../message.ts';
 import type { SessionBehavior } from './key-store.ts';
 import { type RowLookup, Table, type UndoJournal } from './tables.ts';
 

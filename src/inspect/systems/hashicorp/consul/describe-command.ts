@@ -1,7 +1,7 @@
 // Recognizes and describes the commands in Consul's log.
 
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
-import { ProtoMessage as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { RequestedChange } from '../../foreign-entry.ts';
 import {
   buildBytesField,
@@ -49,8 +49,7 @@ export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undef
     return type === CHECKPOINT_TYPE ? { program: 'Consul', description: name, changes: [] } : undefined;
   if (isConsulMessage(fields)) {
     const summary = summarizeMessage('Consul', name, { fields, changes: listKeyChanges(fields) });
-    const node = findNodeName(fields);
-    return node === undefined ? summary : { ...summary, client: node };
+    return { ...summary, client: findNodeName(fields) };
   }
   // Another program built on hashicorp/raft may also write a type byte followed by MessagePack.
   return { description: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };
@@ -68,7 +67,7 @@ export function decodeConsulRequest(data: Uint8Array): MsgpackCommand | undefine
 export function isProtobufCommand(data: Uint8Array): boolean {
   const type = getMessageType(data);
   if (!PROTOBUF_MESSAGE_TYPES.some((each) => each === type) || data.length === 1) return false;
-  return decodeMsgpackCommand(data) === undefined && Protobuf.decode(data.subarray(1)) !== undefined;
+  return decodeMsgpackCommand(data) === undefined && ProtoMessage.decode(data.subarray(1)) !== undefined;
 }
 
 function isConsulMessage(fields: MsgpackValue): boolean {

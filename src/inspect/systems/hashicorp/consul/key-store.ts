@@ -1,7 +1,7 @@
 import { areBytesEqual, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import type { MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import { copyOrFingerprint } from '../../foreign-replay.ts';
-import { getTextField, getUint64Field } from './fields.ts';
+import { getTextField, getUint64Field } from '../message.ts';
 import { type RowLookup, Table, type UndoJournal } from './tables.ts';
 
 /** The value and metadata of a key, as Consul stores them. */
@@ -86,10 +86,9 @@ export class ConsulKeyStore {
   }
 
   /** Discards the events of an entry that failed. */
-  dropEvents(): readonly KeyEvent[] {
+  dropEvents(): void {
     this.#eventsByKey = new Map();
     this.#isConditionAssumed = false;
-    return [];
   }
 
   /** Restores a key from a snapshot. */
@@ -118,17 +117,13 @@ export class ConsulKeyStore {
     const newItem = { ...this.#decodeItem(kvEntry), modifyIndex: index };
     switch (op) {
       case 'set':
-        this.#put(key, { ...newItem, session: lockHolder });
-        return undefined;
       case 'cas':
-        if (isIndexMismatch) return CONDITION_FALSE_REASON;
+        if (op === 'cas' && isIndexMismatch) return CONDITION_FALSE_REASON;
         this.#put(key, { ...newItem, session: lockHolder });
         return undefined;
       case 'delete':
-        this.#delete(key);
-        return undefined;
       case 'delete-cas':
-        if (before !== null && isIndexMismatch) return CONDITION_FALSE_REASON;
+        if (op === 'delete-cas' && before !== null && isIndexMismatch) return CONDITION_FALSE_REASON;
         this.#delete(key);
         return undefined;
       case 'delete-tree':
@@ -139,11 +134,8 @@ export class ConsulKeyStore {
         const isHeldByOther = lockHolder !== undefined && lockHolder !== '' && lockHolder !== session;
         if (isHeldByOther && isSessionTracked(lockHolder)) return 'another session holds the lock';
         const lockIndex = (before?.lockIndex ?? 0n) + (lockHolder === session ? 0n : 1n);
-        this.#put(
-          key,
-          { ...newItem, session, lockIndex },
-          { isLockUncertain: lockHolder === undefined || isHeldByOther },
-        );
+        const isLockUncertain = lockHolder === undefined || isHeldByOther;
+        this.#put(key, { ...newItem, session, lockIndex }, { isLockUncertain });
         return undefined;
       }
       case 'unlock':

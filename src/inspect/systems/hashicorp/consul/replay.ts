@@ -1,18 +1,13 @@
 import { findOwnValue } from '../../../../lib/json.ts';
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
-import type {
-  ChangeDescription,
-  ForeignChange,
-  ForeignEffect,
-  ForeignItem,
-  ForeignReplayOptions,
-} from '../../foreign-replay.ts';
+import type { KeyStateItem } from '../../../replay/key-state.ts';
+import type { ChangeDescription, ForeignChange, ForeignEffect, ForeignReplayOptions } from '../../foreign-replay.ts';
+import { formatStoredValue } from '../../foreign-replay.ts';
 import { quote } from '../command-summary.ts';
-import { formatStoredValue } from '../key-replay.ts';
 import type { MsgpackCommand } from '../message.ts';
+import { getListField, getMapField, getTextField } from '../message.ts';
 import { isSecretValue } from '../secret-values.ts';
 import { ConsulCatalog, type ConsulSession } from './catalog.ts';
-import { getListField, getMapField, getTextField } from './fields.ts';
 import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
 
@@ -52,16 +47,17 @@ export class ConsulReplay {
     this.#currentIndex = index;
     this.#hasCatalogCondition = false;
     const failure = isMsgpackMap(fields) ? this.#applyRequest(type, fields) : undefined;
-    if (failure !== undefined) this.#journal.rollBack();
-    const events = failure === undefined ? this.#keys.takeEvents() : this.#keys.dropEvents();
+    if (failure !== undefined) {
+      this.#journal.rollBack();
+      this.#keys.dropEvents();
+      return { changes: [], refusal: failure };
+    }
+    const events = this.#keys.takeEvents();
     this.#journal.commit();
-    if (failure !== undefined) return { changes: [], refusal: failure };
     if (events.length > 0) return { changes: events.map((event) => this.#toForeignChange(event)) };
-    const noEffectReason =
-      type === KV_TYPE && isMsgpackMap(fields)
-        ? findOwnValue(NO_EFFECT_REASONS, getTextField(fields, 'Op'))
-        : undefined;
-    return { changes: [], ...(noEffectReason === undefined ? {} : { refusal: noEffectReason }) };
+    const op = type === KV_TYPE && isMsgpackMap(fields) ? getTextField(fields, 'Op') : '';
+    const refusal = findOwnValue(NO_EFFECT_REASONS, op);
+    return refusal === undefined ? { changes: [] } : { changes: [], refusal };
   }
 
   /** Restores one row of a snapshot. */
@@ -73,7 +69,7 @@ export class ConsulReplay {
     this.#journal.commit();
   }
 
-  *listItems(): Generator<ForeignItem> {
+  *listItems(): Generator<KeyStateItem> {
     for (const [key, { value, flags, session, lockIndex, modifyIndex }] of this.#keys.items)
       yield {
         key,

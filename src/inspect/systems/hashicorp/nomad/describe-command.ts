@@ -3,8 +3,8 @@
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import type { RequestedChange } from '../../foreign-entry.ts';
-import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../command-summary.ts';
-import { decodeMsgpackCommand } from '../message.ts';
+import { type CommandSummary, summarizeMessage } from '../command-summary.ts';
+import { decodeMsgpackCommand, getTextField, getUint64Field } from '../message.ts';
 
 /** Summarizes a Nomad command. Returns undefined if it is from another program. */
 export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {
@@ -25,7 +25,7 @@ function listKeyChanges(fields: MsgpackMap): readonly RequestedChange[] {
   const variable = decodeNomadVariable(fields.get('Var'));
   if (variable === undefined) return [];
   const { key, bytes, modifyIndex } = variable;
-  const op = formatMsgpackValue(fields.get('Op'));
+  const op = getTextField(fields, 'Op');
   return [{ op, key, value: '', bytes, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: modifyIndex } : {}) }];
 }
 
@@ -34,11 +34,11 @@ export function decodeNomadVariable(
   fields: MsgpackValue | undefined,
 ): { readonly key: string; readonly bytes: Uint8Array; readonly modifyIndex: bigint } | undefined {
   if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
-  const [data, modifyIndex] = [fields.get('Data'), fields.get('ModifyIndex')];
+  const data = fields.get('Data');
   return {
-    key: formatMsgpackValue(fields.get('Path')),
+    key: getTextField(fields, 'Path'),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
-    modifyIndex: typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
+    modifyIndex: getUint64Field(fields, 'ModifyIndex'),
   };
 }
 

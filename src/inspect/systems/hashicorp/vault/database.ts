@@ -10,6 +10,7 @@ import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
 import {
+  createFact,
   type DatabaseDiskUsage,
   findFact,
   type ServerFiles,
@@ -18,7 +19,7 @@ import {
 } from '../../log-format.ts';
 import { suggestServerReplacement } from '../advice.ts';
 import { formatServerList } from '../entry-decoder.ts';
-import { KeyReplay } from '../key-replay.ts';
+import { HashicorpReplay } from '../program-replay.ts';
 import type { StartupState } from '../snapshots.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';
@@ -41,61 +42,40 @@ interface VaultDatabaseReport extends StateReport {
 /** The format of Vault's database. Its values are encrypted, so only its structure can be checked. */
 export const VAULT_STATE: StateFormat = {
   system: 'Vault',
-  isState: (buckets) => VAULT_BUCKET_NAMES.every((name) => buckets.includes(name)),
+  matchesBuckets: (buckets) => VAULT_BUCKET_NAMES.every((name) => buckets.includes(name)),
   check: checkVaultDatabase,
-  readSpace: readVaultDiskUsage,
+  readDiskUsage: readVaultDiskUsage,
   readKeys: readVaultKeys,
-  suggestRepair: (quotedPath, dataDirectoryNames) => {
+  suggestRepair: (quotedPath, existingFileNames) => {
     // Strip `/vault.db` from the path but keep its shell quotes.
     const [, directory, closingQuote = ''] = /^(.*)\/vault\.db('?)$/.exec(quotedPath) ?? [];
     const dataDirectory = quotedPath === VAULT_DATABASE_FILE ? '.' : directory && directory + closingQuote;
-    return suggestServerReplacement('Vault', {
-      id: undefined,
-      isOnlyServer: false,
-      dataDirectory,
-      existingFileNames: dataDirectoryNames,
-      localStatePath: undefined,
-    });
+    return suggestServerReplacement('Vault', { dataDirectory, existingFileNames });
   },
-  withoutLog: {
-    file: VAULT_DATABASE_FILE,
-    suggestRecovery: async (files) => {
-      const { path: localStatePath, servers, reports } = await readVaultState('.', files);
-      if (localStatePath !== undefined && servers?.split(', ').length === 1) {
-        const dataDirectoryNames = await files.list('.');
-        if (!dataDirectoryNames.includes('raft')) return ['It is the only server, so start it. vault.db has its data.'];
-        const server = {
-          id: undefined,
-          isOnlyServer: true,
-          dataDirectory: quoteShellArg(files.directory),
-          existingFileNames: dataDirectoryNames,
-        };
-        return suggestServerReplacement('Vault', { ...server, localStatePath });
-      }
-      const [report] = reports.values();
-      const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
-      if (isEmpty || !report.ok) {
-        const problem = isEmpty
-          ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
-          : 'vault.db is damaged, too, so Vault would not start.';
-        const server = { id: undefined, isOnlyServer: false, dataDirectory: quoteShellArg(files.directory) };
-        const dataDirectoryNames = await files.list('.');
-        return [
-          problem,
-          ...suggestServerReplacement('Vault', {
-            ...server,
-            existingFileNames: dataDirectoryNames,
-            localStatePath: undefined,
-          }),
-        ];
-      }
-      return [
-        'If `vault operator raft list-peers` still has this server, start Vault. The others send it everything.',
-        'If not, move vault.db away first. With it, Vault counts as initialized and cannot join.',
-      ];
-    },
-  },
+  missingLogCase: { file: VAULT_DATABASE_FILE, suggestRecovery: suggestRecoveryWithoutLog },
 };
+
+async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
+  const { path: localStatePath, servers, reports } = await readVaultState('.', files);
+  const server = { dataDirectory: quoteShellArg(files.directory), existingFileNames: await files.list('.') };
+  if (localStatePath !== undefined && servers?.split(', ').length === 1) {
+    if (!server.existingFileNames.includes('raft'))
+      return ['It is the only server, so start it. vault.db has its data.'];
+    return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, localStatePath });
+  }
+  const [report] = reports.values();
+  const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
+  if (isEmpty || !report.ok) {
+    const problem = isEmpty
+      ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
+      : 'vault.db is damaged, too, so Vault would not start.';
+    return [problem, ...suggestServerReplacement('Vault', server)];
+  }
+  return [
+    'If `vault operator raft list-peers` still has this server, start Vault. The others send it everything.',
+    'If not, move vault.db away first. With it, Vault counts as initialized and cannot join.',
+  ];
+}
 
 export async function readVaultState(dataDirectory: string, files: ServerFiles): Promise<StartupState> {
   const path = `${dataDirectory}/${VAULT_DATABASE_FILE}`;
@@ -115,8 +95,10 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 /** Loads the keys in `vault.db` to start a replay. Returns undefined if it is damaged or Vault keeps writing to it. */
 export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const replay = new KeyReplay({ isComplete: true, isRequested });
-    const report = yield* readAhead(readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)));
+    const replay = new HashicorpReplay({ isComplete: true, isRequested });
+    const report = yield* readAhead(
+      readDatabase(({ key, value }) => replay.keyReplay.restore(decodeUtf8(key), value, 0n)),
+    );
     const wasModifiedDuringRead = (yield* readBoltMeta())?.transactionId !== report.transactionId;
     if (!wasModifiedDuringRead) return report.ok ? { replay, index: report.index, term: report.term } : undefined;
   }
@@ -149,7 +131,7 @@ function* readDatabase(
     const onItems = (items: readonly BoltItem[]) => {
       if (name === 'data') {
         keyCount += items.length;
-        for (const item of onDataItem === undefined ? [] : items) onDataItem?.(item);
+        if (onDataItem !== undefined) for (const item of items) onDataItem(item);
       } else for (const { key, value } of items) configValues.set(decodeUtf8(key), value);
     };
     if (database !== undefined && root !== undefined) yield* readBucket(root, database.meta, { onItems, onDamage });
@@ -163,11 +145,7 @@ function* readDatabase(
   );
   return {
     ok: problems.length === 0,
-    facts: [
-      { name: 'index', value: String(index) },
-      { name: 'term', value: String(term) },
-      { name: 'keys', value: String(keyCount) },
-    ],
+    facts: [createFact('index', index), createFact('term', term), createFact('keys', keyCount)],
     problems: problems.slice(0, PROBLEMS_MAX),
     index,
     term,

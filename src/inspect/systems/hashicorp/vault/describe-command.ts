@@ -45,6 +45,5 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
   });
   // The mount that a key belongs to is reported as the client that wrote it.
   const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
-  const clientField = mount === undefined ? {} : { client: mount };
-  return { program: 'Vault', description: descriptions.join('; '), changes, ...clientField };
+  return { program: 'Vault', description: descriptions.join('; '), changes, client: mount };
 }

@@ -1,6 +1,7 @@
 // Reads the catalog of HashiCorp's raft-wal, which lists the log's segment files and stores the term and vote.
 
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
+import { tryParseJson } from '../../../../lib/json.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
@@ -58,13 +59,8 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
 
 function parseSegmentList(json: Uint8Array | undefined): readonly CatalogSegment[] | undefined {
   if (json === undefined) return [];
-  try {
-    const { Segments: segments }: { Segments?: unknown } = JSON.parse(tryDecodeUtf8(json) ?? '');
-    return Array.isArray(segments) ? segments.map(toCatalogSegment) : undefined;
-  } catch {
-    // The caller reports the file as damaged.
-    return undefined;
-  }
+  const { Segments: segments } = Object(tryParseJson(tryDecodeUtf8(json)));
+  return Array.isArray(segments) && !segments.includes(null) ? segments.map(toCatalogSegment) : undefined;
 }
 
 function toCatalogSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): CatalogSegment {

@@ -44,8 +44,7 @@ export interface WalFrame {
 export interface WalBatch {
   readonly entryFrames: readonly WalFrame[];
   readonly endOffset: number;
-  readonly crc: number;
-  /** Whether `crc`, the stored checksum, matches the frames. */
+  /** Whether the stored checksum matches the frames. */
   readonly isIntact: boolean;
 }
 
@@ -68,12 +67,7 @@ export function* readWalBatch(
     const type = getUint32(window.bytes, windowOffset);
     const lengthOrCrc = getUint32(window.bytes, windowOffset + 4);
     if (type === COMMIT_FRAME)
-      return {
-        entryFrames,
-        endOffset: offset + FRAME_HEADER_BYTES,
-        crc: lengthOrCrc,
-        isIntact: lengthOrCrc === computedCrc,
-      };
+      return { entryFrames, endOffset: offset + FRAME_HEADER_BYTES, isIntact: lengthOrCrc === computedCrc };
     const frameBytes = computePaddedFrameBytes(lengthOrCrc);
     const isValidFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && frameBytes <= FRAME_BYTES_MAX;
     if (!isValidFrame || !(yield* window.load(offset, frameBytes))) return undefined;
@@ -86,11 +80,11 @@ export function* readWalBatch(
   return undefined;
 }
 
-/** Decodes the entry frame that starts `bytes`, if there is a complete one. `offset` is its position in the file. */
-export function decodeWalFrame(bytes: Uint8Array, offset: number): WalFrame | undefined {
+/** Decodes the entry frame that starts `bytes`, if there is a complete one. */
+export function decodeWalFrame(bytes: Uint8Array): Omit<WalFrame, 'offset'> | undefined {
   const length = measureWalFrame(bytes);
   if (getUint32(bytes, 0) !== ENTRY_FRAME || length > bytes.length) return undefined;
-  return { offset, frameBytes: length, data: getFrameData(bytes) };
+  return { frameBytes: length, data: getFrameData(bytes) };
 }
 
 /** Returns the length of the frame at the start of `bytes`. */

@@ -77,15 +77,12 @@ export class RaftWalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const nextOffset = yield* findNextBatch(window, {
-        fromOffset: batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES,
-        dataEndOffset,
-        budget,
-      });
+      const searchOffset = batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES;
+      const nextOffset = yield* findNextBatch(window, searchOffset, dataEndOffset, budget);
       // The server may have been writing this batch. If another one follows, it is complete by now, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
-      this.#reportDamage(file, { offset, end: nextOffset ?? window.fileBytes, isTail: nextOffset === undefined });
+      this.#reportDamage({ offset, end: nextOffset ?? window.fileBytes }, file.isLast && nextOffset === undefined);
       if (nextOffset === undefined) return;
       offset = nextOffset;
     }
@@ -109,14 +106,10 @@ export class RaftWalReader implements ForeignReader {
   }
 
   /** raft-wal drops an incomplete last write, and does not notice earlier damage until it needs the entries. */
-  #reportDamage(
-    { isLast }: ForeignFile,
-    damage: Pick<ProblemRange, 'offset' | 'end'> & { readonly isTail: boolean },
-  ): void {
+  #reportDamage(range: Pick<ProblemRange, 'offset' | 'end'>, isAtLogEnd: boolean): void {
     const firstDamagedIndex = (this.#progress.lastEntry?.index ?? 0n) + 1n;
-    const { isTail, ...range } = damage;
     this.#progress = { ...this.#progress, isGapAllowed: true };
-    if (isTail && isLast) {
+    if (isAtLogEnd) {
       const detail = `the last write did not finish or is damaged. Its entries, from ${firstDamagedIndex} on, are dropped at the next start`;
       this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
       return;
@@ -132,16 +125,12 @@ export class RaftWalReader implements ForeignReader {
 
 type ProblemRange = Omit<Problem, 'length'> & { readonly end: number };
 
-interface BatchSearch {
-  readonly fromOffset: number;
-  readonly dataEndOffset: number;
-  readonly budget: { bytesLeft: number };
-}
-
 /** Finds the next intact batch by trying each aligned offset. Only a batch's real start gives a valid checksum. */
 function* findNextBatch(
   window: FileWindow,
-  { fromOffset, dataEndOffset, budget }: BatchSearch,
+  fromOffset: number,
+  dataEndOffset: number,
+  budget: { bytesLeft: number },
 ): ReadSteps<number | undefined> {
   for (let offset = fromOffset; offset < dataEndOffset && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
     budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
