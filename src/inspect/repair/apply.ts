@@ -53,7 +53,7 @@ export async function applyRepair(
       const pieces = plan.pieces.filter((piece) => piece.segment === segment);
       if (isSegmentUnchanged(plan, segment, pieces)) addProgress(sum(pieces.map(countRetainedBytes)));
       else if (pieces.length > 0 || segmentNumber === 0)
-        repairedFiles.push(await replaceSegment(segment, pieces, { donor, addProgress }));
+        repairedFiles.push(await replaceSegment(segment, pieces, donor, addProgress));
       else repairedFiles.push(await removeSegment(segment));
     }
     return repairedFiles;
@@ -89,7 +89,8 @@ function isSegmentUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: read
 async function replaceSegment(
   segment: SegmentFile,
   pieces: readonly LogPiece[],
-  { donor, addProgress }: { readonly donor: Donor | undefined; readonly addProgress: (moreBytes: number) => void },
+  donor: Donor | undefined,
+  addProgress: (moreBytes: number) => void,
 ): Promise<RepairedFile> {
   const { path } = segment;
   const generateChunks = async function* () {

@@ -15,33 +15,20 @@ export function suggestNodeRejoin(directory: string): string {
   return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must be running`;
 }
 
-export type RepairAction =
-  /** Copies entries from the donor. */
-  | {
-      readonly type: 'fill';
-      readonly segment: SegmentFile;
-      readonly offset: number;
-      readonly from: bigint;
-      readonly to: bigint;
-      readonly why: string;
-    }
-  /** Removes bytes without losing an entry. */
-  | {
-      readonly type: 'drop';
-      readonly segment: SegmentFile;
-      readonly offset: number;
-      readonly length: number;
-      readonly why: string;
-    }
-  /** Truncates the log at this offset. */
-  | {
-      readonly type: 'cut';
-      readonly segment: SegmentFile;
-      readonly offset: number;
-      /** The first index that is removed, if known. */
-      readonly from: bigint | undefined;
-      readonly why: string;
-    };
+export type RepairAction = { readonly segment: SegmentFile; readonly offset: number; readonly why: string } & (
+  | FillAction
+  | DropAction
+  | CutAction
+);
+
+/** Copies the entries `from` to `to` from the donor. */
+type FillAction = { readonly type: 'fill'; readonly from: bigint; readonly to: bigint };
+
+/** Removes bytes without losing an entry. */
+type DropAction = { readonly type: 'drop'; readonly length: number };
+
+/** Truncates the log. `from` is the first index that is removed, if known. */
+type CutAction = { readonly type: 'cut'; readonly from: bigint | undefined };
 
 /** Bytes of the damaged log, starting at index `from` (`own`), or the donor's entries `from` to `to`, inclusive. */
 export type LogPiece =
@@ -77,21 +64,16 @@ export interface RepairPlan {
  */
 export async function planRepair(survey: LogSurvey, donor: Donor | undefined): Promise<RepairPlan> {
   const { location, repeatedIndex } = survey;
+  const refuse = (reason: string) => createRefusedPlan(survey, reason);
   const [{ name, firstIndex }] = location.segments;
   const isStartMissing = firstIndex !== undefined && firstIndex > 1n && !hasSnapshotBeforeLog(location);
   if (location.kind === 'directory' && isStartMissing)
-    return createRefusedPlan(
-      survey,
-      `The log begins with ${name}: the files with the entries before ${firstIndex} are gone.`,
-    );
+    return refuse(`The log begins with ${name}: the files with the entries before ${firstIndex} are gone.`);
   if (!survey.hasFatalDamage) return { ...createEmptyPlan(survey), verdict: 'whole' };
-  if (survey.hasNoEntries) return createRefusedPlan(survey, 'It has no valid entries.');
-  if (survey.hasStoppedEarly) return createRefusedPlan(survey, 'There are too many damaged places in it.');
+  if (survey.hasNoEntries) return refuse('It has no valid entries.');
+  if (survey.hasStoppedEarly) return refuse('There are too many damaged places in it.');
   if (repeatedIndex !== undefined)
-    return createRefusedPlan(
-      survey,
-      `It goes back to index ${repeatedIndex}, and nothing shows which entries are valid from there on.`,
-    );
+    return refuse(`It goes back to index ${repeatedIndex}, and nothing shows which entries are valid from there on.`);
   return await new RepairPlanner(survey, donor).plan();
 }
 
@@ -110,35 +92,25 @@ class RepairPlanner {
 
   async plan(): Promise<RepairPlan> {
     const { commitHint: committedIndex } = this.#survey;
+    const refuse = (reason: string, suggestions?: readonly string[]) =>
+      createRefusedPlan(this.#survey, reason, suggestions);
     await this.#planActions();
     const usesDonor = this.#actions.some(({ type }) => type === 'fill');
     const donorRepeatedIndex = usesDonor ? await this.#donor?.findRepeatedIndex() : undefined;
     if (donorRepeatedIndex !== undefined)
-      return createRefusedPlan(
-        this.#survey,
-        `The other log goes back to index ${donorRepeatedIndex}, so it is damaged too.`,
-      );
+      return refuse(`The other log goes back to index ${donorRepeatedIndex}, so it is damaged too.`);
     if (this.#repairedLastIndex < committedIndex) {
       const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
-      return createRefusedPlan(
-        this.#survey,
-        why,
-        this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : [],
-      );
+      return refuse(why, this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : []);
     }
     const lastLostIndex = this.#abstainThrough;
     if (lastLostIndex !== undefined && lastLostIndex > BigInt(INDEX_MAX))
-      return createRefusedPlan(
-        this.#survey,
-        `It may have had entries up to index ${lastLostIndex}, which is over the limit.`,
-      );
+      return refuse(`It may have had entries up to index ${lastLostIndex}, which is over the limit.`);
     const misplaced = this.#findMisplacedPiece();
-    if (misplaced !== undefined) {
-      return createRefusedPlan(
-        this.#survey,
+    if (misplaced !== undefined)
+      return refuse(
         `${misplaced.segment.name} would begin with index ${misplaced.from}, which does not match its name.`,
       );
-    }
     return {
       ...createEmptyPlan(this.#survey),
       verdict: 'repairable',
@@ -150,9 +122,8 @@ class RepairPlanner {
 
   async #planActions(): Promise<void> {
     for (const part of this.#survey.parts) {
-      if (part.type === 'keep') this.#keepValidRange(part);
-      // `spare` bytes are junk that can be removed without losing an entry.
-      else if (part.type === 'spare') this.#dropJunk(part);
+      if (part.type === 'valid') this.#keepValidRange(part);
+      else if (part.type === 'junk') this.#dropJunk(part);
       else if (!(await this.#tryFillHole(part))) {
         this.#truncateAtHole(part);
         return;
@@ -170,9 +141,7 @@ class RepairPlanner {
     this.#actions.push({ type: 'drop', segment, offset, length, why });
   }
 
-  /**
-   * Finds a piece that is out of order, or contradicts the index in its segment's name. A node would not start then.
-   */
+  /** Finds a piece that would prevent a start: it is out of order, or contradicts the index in its segment's name. */
   #findMisplacedPiece(): LogPiece | undefined {
     const { segments } = this.#survey.location;
     let previousSegmentNumber = -1;
@@ -196,7 +165,7 @@ class RepairPlanner {
     if (entryAfter === undefined) return await this.#tryFillTrailingHole(donor, hole, from);
     const to = entryAfter.index - 1n;
     if (!(await donor.hasAllEntries(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
-    this.#copyFromDonor(hole, { from, to, why: `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}` });
+    this.#copyFromDonor(hole, from, to, `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}`);
     return true;
   }
 
@@ -204,16 +173,13 @@ class RepairPlanner {
   async #tryFillTrailingHole(donor: Donor, hole: Hole, from: bigint): Promise<boolean> {
     const to = donor.commitIndex;
     if (to < from || !(await donor.hasAllEntries(from, to))) return false;
-    this.#copyFromDonor(hole, { from, to, why: 'the other log shows that they are committed' });
+    this.#copyFromDonor(hole, from, to, 'the other log shows that they are committed');
     const lastLostIndex = computeLostIndexMax(hole, from);
     if (lastLostIndex > to) this.#abstainThrough = lastLostIndex;
     return true;
   }
 
-  #copyFromDonor(
-    { segment, offset }: Hole,
-    { from, to, why }: { readonly from: bigint; readonly to: bigint; readonly why: string },
-  ): void {
+  #copyFromDonor({ segment, offset }: Hole, from: bigint, to: bigint, why: string): void {
     this.#actions.push({ type: 'fill', segment, offset, from, to, why });
     // A segment's file name gives its first index, so split the range at the segment boundaries.
     const { segments } = this.#survey.location;
@@ -236,7 +202,7 @@ class RepairPlanner {
     const { parts } = this.#survey;
     let lastLostIndex = computeLostIndexMax(hole, this.#repairedLastIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
-      if (part.type === 'keep') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
+      if (part.type === 'valid') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
       if (part.type === 'hole') lastLostIndex = maxBigInt(lastLostIndex, computeLostIndexMax(part, lastLostIndex + 1n));
     }
     this.#abstainThrough = lastLostIndex;

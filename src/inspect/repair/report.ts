@@ -1,5 +1,4 @@
 import { dirname } from 'node:path';
-import { assertNever } from '../../lib/assert.ts';
 import { type InspectRow, toInspectRow } from '../entry/output-rows.ts';
 import { type LogLocation, listSegments } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
@@ -44,17 +43,8 @@ export function toPlanReport(plan: RepairPlan): PlanReport {
 
 function toActionReport(action: RepairAction): ActionReport {
   const { type, segment, offset, why } = action;
-  const commonFields = { type, segment: segment.name, offset, why };
-  switch (action.type) {
-    case 'fill':
-      return { ...commonFields, from: String(action.from), to: String(action.to) };
-    case 'drop':
-      return { ...commonFields, from: null, to: null };
-    case 'cut':
-      return { ...commonFields, from: action.from === undefined ? null : String(action.from), to: null };
-    default:
-      return assertNever(action, 'action');
-  }
+  const from = type === 'drop' ? null : (action.from?.toString() ?? null);
+  return { type, segment: segment.name, offset, why, from, to: type === 'fill' ? String(action.to) : null };
 }
 
 /** Yields the entries and damaged regions that a repair would lose, in order. */

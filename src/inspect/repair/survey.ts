@@ -21,7 +21,7 @@ export interface EntryFingerprint {
 
 /** Consecutive valid entries in one file. */
 export interface ValidRange {
-  readonly type: 'keep';
+  readonly type: 'valid';
   readonly segment: SegmentFile;
   readonly offset: number;
   endOffset: number;
@@ -31,7 +31,7 @@ export interface ValidRange {
 
 /** Bytes that can be removed without losing an entry: a repeated frame, or damage between two consecutive entries. */
 export interface JunkBytes {
-  readonly type: 'spare';
+  readonly type: 'junk';
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly length: number;
@@ -39,23 +39,26 @@ export interface JunkBytes {
   readonly duplicateIndex: bigint | undefined;
 }
 
-/** Missing or damaged entries. */
-export interface Hole {
-  readonly type: 'hole';
+interface DamagedRegion {
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly kind: ProblemKind;
   readonly detail: string;
+  /** The number of damaged bytes, without preallocated zeros. */
+  damagedBytes: number;
+  /** The highest index of a frame in the region that has a valid checksum but is out of place; 0 if there is none. */
+  highestValidFrameIndex: bigint;
+}
+
+/** Missing or damaged entries. */
+export interface Hole extends Readonly<DamagedRegion> {
+  readonly type: 'hole';
   /** The first missing index. Undefined if the log starts with the hole and its first index is unknown. */
   readonly firstIndex: bigint | undefined;
   /** The last missing index. Undefined if no valid entry follows. */
   readonly lastIndex: bigint | undefined;
   readonly entryBefore: EntryFingerprint | undefined;
   readonly entryAfter: EntryFingerprint | undefined;
-  /** The number of damaged bytes, without preallocated zeros. */
-  readonly damagedBytes: number;
-  /** The highest index of a frame in the hole that has a valid checksum but is out of place; 0 if there is none. */
-  readonly highestValidFrameIndex: bigint;
 }
 
 export type SurveyPart = ValidRange | JunkBytes | Hole;
@@ -87,15 +90,6 @@ export async function surveyLog(location: LogLocation, progress?: LogProgress): 
   return surveyor.finish();
 }
 
-interface DamagedRegion {
-  readonly segment: SegmentFile;
-  readonly offset: number;
-  readonly kind: ProblemKind;
-  readonly detail: string;
-  damagedBytes: number;
-  highestValidFrameIndex: bigint;
-}
-
 class Surveyor {
   readonly #location: LogLocation;
   readonly #commitHint: bigint;
@@ -106,16 +100,12 @@ class Surveyor {
   /** The damage since the last valid entry, if any. */
   #pendingDamage: DamagedRegion | undefined;
   #hasFatalDamage = false;
-  #hasStoppedEarly = false;
+  hasStoppedEarly = false;
   #hasNoEntries = false;
 
   constructor(location: LogLocation, commitHint: bigint) {
     this.#location = location;
     this.#commitHint = commitHint;
-  }
-
-  get hasStoppedEarly(): boolean {
-    return this.#hasStoppedEarly;
   }
 
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
@@ -140,7 +130,7 @@ class Surveyor {
         previousEntry?.index === index &&
         previousEntry.term === term &&
         previousEntry.checksum === fingerprint.checksum;
-      if (isDuplicate) this.#addPart({ type: 'spare', segment, offset, length, duplicateIndex: index });
+      if (isDuplicate) this.#addPart({ type: 'junk', segment, offset, length, duplicateIndex: index });
       else this.#repeatedIndex ??= index;
       return;
     }
@@ -152,7 +142,8 @@ class Surveyor {
       return;
     }
     this.#classifyPendingDamage(segment, frame, fingerprint);
-    this.#extendValidRange(segment, { offset, end: offset + length, fingerprint });
+    this.#extendValidRange(segment, frame, offset + length);
+    this.#lastValidEntry = fingerprint;
   }
 
   finish(): LogSurvey {
@@ -162,7 +153,7 @@ class Surveyor {
       location: this.#location,
       parts: this.#parts,
       hasFatalDamage: this.#hasFatalDamage,
-      hasStoppedEarly: this.#hasStoppedEarly,
+      hasStoppedEarly: this.hasStoppedEarly,
       commitHint: this.#commitHint,
       repeatedIndex: this.#repeatedIndex,
       hasNoEntries: this.#hasNoEntries,
@@ -181,14 +172,8 @@ class Surveyor {
     if (expectedIndex === index || (expectedIndex === undefined && damage === undefined)) {
       // After repeated frames the scan reports a gap that does not exist.
       if (damage === undefined || (damage.kind === 'index-gap' && damage.damagedBytes === 0)) return;
-      const { damagedBytes: length } = damage;
-      this.#addPart({
-        type: 'spare',
-        segment: damage.segment,
-        offset: damage.offset,
-        length,
-        duplicateIndex: undefined,
-      });
+      const { segment, offset, damagedBytes: length } = damage;
+      this.#addPart({ type: 'junk', segment, offset, length, duplicateIndex: undefined });
       return;
     }
     const gap = {
@@ -203,15 +188,9 @@ class Surveyor {
   }
 
   #createHole(damage: DamagedRegion, entryAfter: EntryFingerprint | undefined): Hole {
-    const { segment, offset, kind, detail, damagedBytes, highestValidFrameIndex } = damage;
     return {
       type: 'hole',
-      segment,
-      offset,
-      kind,
-      detail,
-      damagedBytes,
-      highestValidFrameIndex,
+      ...damage,
       entryAfter,
       entryBefore: this.#lastValidEntry,
       firstIndex: this.#nextExpectedIndex,
@@ -229,33 +208,16 @@ class Surveyor {
       this.#pendingDamage.highestValidFrameIndex = damage.highestValidFrameIndex;
   }
 
-  #extendValidRange(
-    segment: SegmentFile,
-    {
-      offset,
-      end,
-      fingerprint,
-    }: { readonly offset: number; readonly end: number; readonly fingerprint: EntryFingerprint },
-  ): void {
+  #extendValidRange(segment: SegmentFile, { offset, index }: LogEntry, endOffset: number): void {
     const lastPart = this.#parts.at(-1);
-    if (lastPart?.type === 'keep' && lastPart.segment === segment && lastPart.endOffset === offset) {
-      lastPart.endOffset = end;
-      lastPart.lastIndex = fingerprint.index;
-    } else {
-      this.#addPart({
-        type: 'keep',
-        segment,
-        offset,
-        endOffset: end,
-        firstIndex: fingerprint.index,
-        lastIndex: fingerprint.index,
-      });
-    }
-    this.#lastValidEntry = fingerprint;
+    if (lastPart?.type === 'valid' && lastPart.segment === segment && lastPart.endOffset === offset) {
+      lastPart.endOffset = endOffset;
+      lastPart.lastIndex = index;
+    } else this.#addPart({ type: 'valid', segment, offset, endOffset, firstIndex: index, lastIndex: index });
   }
 
   #addPart(part: SurveyPart): void {
     this.#parts.push(part);
-    this.#hasStoppedEarly ||= this.#parts.length >= REPAIR_STEPS_MAX;
+    this.hasStoppedEarly ||= this.#parts.length >= REPAIR_STEPS_MAX;
   }
 }
