@@ -1,18 +1,15 @@
 // Reads the possibly damaged header of a frame (one entry on disk), and judges whether its fields are plausible.
 
+import { requirePresent } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
-import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';
+import type { FrameHeader } from './frame.ts';
+import { decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';
 import type { FileWindow, ReadSteps } from './window.ts';
 
 /** The unverified fields of what should be a frame header. */
-export interface RawFrameHeader {
+export interface RawFrameHeader extends FrameHeader {
   /** How many bytes of the header exist in the file. Missing bytes are read as zeros. */
   readonly availableBytes: number;
-  readonly crc: number;
-  readonly term: bigint;
-  readonly index: bigint;
-  /** The length of the command in bytes. */
-  readonly size: number;
 }
 
 /** What the previous entries imply about the next entry. */
@@ -34,14 +31,7 @@ export function* readFrameHeader(window: FileWindow, fileOffset: number): ReadSt
     const bufferOffset = fileOffset - window.chunkOffset;
     padded.set(window.bytes.subarray(bufferOffset, bufferOffset + availableBytes));
   }
-  const view = new DataView(padded.buffer);
-  return {
-    availableBytes,
-    crc: view.getUint32(FRAME_FIELD_OFFSETS.crc, true),
-    term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
-    index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),
-    size: view.getUint32(FRAME_FIELD_OFFSETS.size, true),
-  };
+  return { availableBytes, ...requirePresent(decodeFrameHeader(padded), 'a padded header') };
 }
 
 /** Counts how many of TERM, INDEX and SIZE are plausible. A header with one damaged field scores 2. */

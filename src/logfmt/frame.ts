@@ -43,6 +43,13 @@ export interface RawFrame {
   readonly command: Uint8Array;
 }
 
+/** The fields of a frame header, not verified by its checksum. */
+export interface FrameHeader extends Position {
+  readonly crc: number;
+  /** The length of the command in bytes. */
+  readonly size: number;
+}
+
 export type DecodedFrame =
   /** A valid frame and its length including the header. The command is a view of the input. */
   | { readonly type: 'frame'; readonly frame: RawFrame; readonly frameBytes: number }
@@ -102,6 +109,18 @@ export function decodeFrame(bytes: Uint8Array, bufferOffset = 0, fileOffset: num
   return typeof lengthOrError === 'number'
     ? { type: 'frame', frame: decodeFrameUnchecked(bytes, bufferOffset, fileOffset), frameBytes: lengthOrError }
     : lengthOrError;
+}
+
+/** Returns undefined if `bytes` is shorter than a header. */
+export function decodeFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
+  if (bytes.length < FRAME_HEADER_BYTES) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return {
+    crc: view.getUint32(FRAME_FIELD_OFFSETS.crc, true),
+    term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
+    index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),
+    size: view.getUint32(FRAME_FIELD_OFFSETS.size, true),
+  };
 }
 
 /** Validates a frame. Returns its length, or the reason why it is not valid. */

@@ -33,7 +33,10 @@ async function compactedLog(dir: TempDir): Promise<LogLocation> {
 async function stateAt(location: LogLocation, at?: bigint): Promise<string> {
   const replay = await startReplay(location, { at });
   await collect(replayLog(location, replay, { at }));
-  return [...replay.listItems()].map(([key, { value, index }]) => `${key}=${value}@${index}`).join(' ');
+  return replay
+    .listItems()
+    .map(({ key, value, index }) => `${key}=${value}@${index}`)
+    .join(' ');
 }
 
 it('a log that continues from a snapshot is whole, and has the same state as the complete one', async () => {

@@ -63,8 +63,10 @@ export class RunLengthColumn {
     return this.#firstRows.at(runNumber);
   }
 
-  getRunValue(runNumber: number): bigint {
-    return this.#values.at(runNumber);
+  /** Returns the value of a row; undefined if `row` is before the first run. */
+  findValue(row: number): bigint | undefined {
+    const runNumber = this.findRun(row);
+    return runNumber < 0 ? undefined : this.#values.at(runNumber);
   }
 
   /** Returns the number of the run that contains `row`, or -1 if `row` is before the first run. */
@@ -72,7 +74,9 @@ export class RunLengthColumn {
     return findPartitionPoint(this.#firstRows.length, (runNumber) => this.#firstRows.at(runNumber) <= row) - 1;
   }
 
-  startRun(row: number, value: bigint): void {
+  /** Sets the value from `row` on. Rows must be added in ascending order. */
+  add(row: number, value: bigint): void {
+    if (this.runCount > 0 && this.#values.at(this.runCount - 1) === value) return;
     this.#firstRows.push(row);
     this.#values.push(value);
   }

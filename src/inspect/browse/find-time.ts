@@ -43,22 +43,16 @@ export async function findRowByTime(
   const estimatedTimes = await createLogSource(location).estimateTimes();
   // There are no estimates if the entries carry their own timestamps, so search those.
   if (estimatedTimes === undefined) {
-    const selectedTime = await findFirstTimestampedRow(
-      log,
-      fromRow,
-      Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX),
-      signal,
-    );
+    const probeEnd = Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX);
+    const selectedTime = await findFirstTimestampedRow(log, fromRow, probeEnd, signal);
     const row = await findFirstRowSince(log, resolveTimeMs(selectedTime?.timeMs), signal);
     return row === undefined ? undefined : { row };
   }
   if (!estimatedTimes.hasHints) throw createNoTimestampsError();
   const selectedRow = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
   const selectedTime = selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
-  const { from: firstIndex } = estimatedTimes.findIndexRange(
-    resolveTimeMs(selectedTime?.timeMs),
-    Number.POSITIVE_INFINITY,
-  );
+  const sinceMs = resolveTimeMs(selectedTime?.timeMs);
+  const firstIndex = estimatedTimes.findIndexRange(sinceMs, Number.POSITIVE_INFINITY).from;
   const indexMatch = firstIndex > log.extent.index ? undefined : log.findRowByIndex(firstIndex);
   return indexMatch && { row: indexMatch.row, note: ESTIMATED_TIME_NOTE };
 }

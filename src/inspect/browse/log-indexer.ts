@@ -3,15 +3,14 @@
 
 import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { sum } from '../../lib/math.ts';
+import { maxBigInt, sum } from '../../lib/math.ts';
 import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
 import { escalateTornTail, findMissingCommittedEntries } from '../source/commit-hint.ts';
-import { readFrameHeader } from '../source/frame-header.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../source/locate.ts';
-import { LogFile } from '../source/log-file.ts';
+import { LogFile, readFrameHeaderAt } from '../source/log-file.ts';
 import { readFileSize } from '../source/progress.ts';
 import {
   advanceContinuity,
@@ -190,7 +189,7 @@ export class LogIndexer implements Indexer {
     this.#location = {
       ...this.#location,
       segments: [first, ...later],
-      snapshotIndex: lastDeletedIndex > snapshotIndex ? lastDeletedIndex : snapshotIndex,
+      snapshotIndex: maxBigInt(lastDeletedIndex, snapshotIndex),
     };
     if (indexedSegments.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
   }
@@ -208,7 +207,7 @@ export class LogIndexer implements Indexer {
   async #wasTruncated(): Promise<boolean> {
     const { lastEntryOffset, continuity } = this.#checkpoint;
     if (lastEntryOffset === undefined || continuity.firstIndex === undefined) return false;
-    const header = await readFrameHeader(this.#currentSegment, lastEntryOffset);
+    const header = await readFrameHeaderAt(this.#currentSegment, lastEntryOffset);
     return header?.index !== continuity.firstIndex - 1n || header.term !== continuity.previousTerm;
   }
 }

@@ -1,5 +1,6 @@
 import { type Context, createContext, Script } from 'node:vm';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { isObjectOrArray } from '../../lib/json.ts';
 
 export type MatchRange = readonly [from: number, to: number];
 
@@ -41,15 +42,9 @@ export class TimeLimitedPattern {
     try {
       return script.runInContext(this.#context, { timeout: timeoutMs });
     } catch (error) {
-      if (!isTimeout(error)) throw error;
+      // The error comes from another `vm` context, so `instanceof` does not work.
+      if (!isObjectOrArray(error) || error.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
       throw new RaftError('usage', 'The regular expression takes too long. Use a simpler one.', { cause: error });
     }
   }
-}
-
-/** Whether a script timed out. The error comes from another `vm` context, so `instanceof` does not work. */
-function isTimeout(error: unknown): boolean {
-  return (
-    typeof error === 'object' && error !== null && 'code' in error && error.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
-  );
 }

@@ -3,15 +3,14 @@
 
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
-import { decodeFrame, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
+import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatEntrySummary } from '../entry/entry-summary.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
-import { decodeFrameHeader } from '../source/frame-header.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { readBytes } from '../source/log-file.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { EntryContent } from '../systems/foreign-entry.ts';
 import type { IndexedEntry, IndexedRow, RecordLocation } from './row-index.ts';
 
 /** The data that the inspector's list shows for an entry, besides its index and term. */
@@ -108,7 +107,7 @@ async function readUntilEnough(
 }
 
 /** An entry decoded from the bytes of its row. A long command may be truncated. */
-export interface RowEntry extends Pick<LogEntry, 'command' | 'foreign'> {
+export interface RowEntry extends EntryContent {
   /** The full length of the command in bytes. */
   readonly size: number;
   /** The checksum; undefined if the log format has none. */

@@ -3,7 +3,7 @@
 
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
-import { isPreallocated, type Problem, type ProblemKind } from '../../logfmt/damage.ts';
+import { isPreallocated, type Problem } from '../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
 import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
@@ -25,15 +25,9 @@ export interface IndexedEntry extends Position {
 /** The file and offset at which an entry's record starts. */
 export type RecordLocation = Pick<IndexedEntry, 'segment' | 'offset'>;
 
-export interface IndexedDamage {
+export interface IndexedDamage extends Omit<Problem, 'index'> {
   readonly type: 'damage';
   readonly segment: SegmentFile;
-  readonly offset: number;
-  readonly length: number;
-  readonly kind: ProblemKind;
-  readonly detail: string;
-  /** Whether a node would refuse to start with this damage. */
-  readonly fatal: boolean;
 }
 
 export interface RaftIndexMatch {
@@ -144,9 +138,7 @@ export class RowIndex {
   #addEntryRow(offset: number, position: Position): void {
     const row = this.rowCount;
     this.#areIndexesAscending &&= row === 0 || position.index > this.#raftIndexes.at(row - 1);
-    const runCount = this.#terms.runCount;
-    if (runCount === 0 || this.#terms.getRunValue(runCount - 1) !== position.term)
-      this.#terms.startRun(row, position.term);
+    this.#terms.add(row, position.term);
     this.#addRow(offset, position.index);
   }
 
@@ -217,8 +209,7 @@ export class RowIndex {
 
   /** Returns the term of a row. A damaged row has the term of the preceding entry, or undefined if there is none. */
   getTerm(row: number): bigint | undefined {
-    const termRun = this.#terms.findRun(row);
-    return termRun < 0 ? undefined : this.#terms.getRunValue(termRun);
+    return this.#terms.findValue(row);
   }
 
   /**

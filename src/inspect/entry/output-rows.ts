@@ -29,9 +29,11 @@ import { type MatchCount, type Selection, Selector } from './selection.ts';
 /** A line of `raft log dump`. Every uint64 is a decimal string. */
 export type DumpRow = DumpEntry | DumpDamage;
 
-interface DumpEntry {
-  /** The name of the segment, if the log is a directory. */
-  readonly segment?: string;
+/** A line of `raft log inspect`. */
+export type InspectRow = InspectEntry | InspectDamage;
+
+/** The fields that both commands print for an entry. */
+interface EntryFields {
   readonly offset: number;
   readonly index: string;
   readonly term: string;
@@ -51,6 +53,11 @@ interface DumpEntry {
   readonly checksum?: 'ok';
   /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
   readonly overwritten?: true;
+}
+
+interface DumpEntry extends EntryFields {
+  /** The name of the segment, if the log is a directory. */
+  readonly segment?: string;
   /** The command as stored in the file, in base64. */
   readonly command: string;
   /** The client's command in base64, without the session header. Set only for the kind `session`. */
@@ -68,34 +75,15 @@ interface DumpDamage {
   readonly detail: string;
 }
 
-/** A line of `raft log inspect`. The fields that it shares with `DumpRow` have the same meaning. */
-export type InspectRow = InspectEntry | InspectDamage;
-
-interface InspectEntry {
+interface InspectEntry extends EntryFields {
   readonly type: 'entry';
   readonly segment: string;
-  readonly offset: number;
-  readonly index: string;
-  readonly term: string;
-  readonly kind: PayloadKind;
-  readonly time?: string;
-  readonly timeIs?: TimeHint['precision'];
-  readonly caller?: string;
-  readonly session?: string;
-  readonly sequence?: string;
-  readonly size: number;
-  readonly checksum?: 'ok';
-  readonly overwritten?: true;
   readonly preview: string;
 }
 
-interface InspectDamage {
+interface InspectDamage extends DumpDamage {
   readonly type: 'damage';
   readonly segment: string;
-  readonly offset: number;
-  readonly length: number;
-  readonly problem: ProblemKind;
-  readonly detail: string;
   /** Whether a node would refuse to start with this damage. */
   readonly fatal: boolean;
 }
@@ -127,13 +115,13 @@ export async function* inspectLog(
 /** Yields the selected items of a log in order, in bounded memory. */
 export async function* readSelectedItems(
   location: LogLocation,
-  { selection, progress: onItemRead, matches: matchCount, secrets, ...options }: OutputRowOptions,
+  { selection, progress, matches, secrets, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
   for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
-    onItemRead?.(segmentItem);
+    progress?.(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
-    matchCount?.observe(segmentItem.item, decision);
+    matches?.observe(segmentItem.item, decision);
     if (decision.isShown) {
       const itemWithTime = addEstimatedTime(segmentItem, selection);
       yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);

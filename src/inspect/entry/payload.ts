@@ -3,11 +3,11 @@
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
-import type { ForeignPayload, LogEntry, RequestedChange } from '../systems/foreign-entry.ts';
+import type { EntryContent, ForeignPayload, RequestedChange } from '../systems/foreign-entry.ts';
 
 export type AnyPayload = Payload | ForeignPayload;
 
-export function decodeEntryPayload(entry: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
+export function decodeEntryPayload(entry: EntryContent): AnyPayload {
   return entry.foreign?.payload ?? decodePayload(entry.command);
 }
 
@@ -22,17 +22,17 @@ export function getPayloadTimeMs(payload: AnyPayload): number | undefined {
 }
 
 /** Returns the name of the client that sent a command; undefined if unknown. */
-export function findEntryCaller({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
+export function findEntryCaller({ command, foreign }: EntryContent): string | undefined {
   return foreign === undefined ? decodeCallerName(command) : undefined;
 }
 
 /** Returns the size of the command on disk in bytes, even if its secrets have been masked. */
-export function getCommandSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
+export function getCommandSize({ command, foreign }: EntryContent): number {
   return foreign?.unmaskedBytes ?? command.length;
 }
 
 /** Returns the size of the entry on disk in bytes, including its header. */
-export function getEntrySizeOnDisk({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
+export function getEntrySizeOnDisk({ command, foreign }: EntryContent): number {
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }
 

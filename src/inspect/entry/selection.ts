@@ -18,7 +18,7 @@ export interface SelectionRequest {
   /** The last index, inclusive. */
   readonly to?: bigint | undefined;
   readonly term?: bigint | undefined;
-  /** The earliest time, inclusive. See `EntryTimeTracker` for entries without a timestamp. */
+  /** The earliest time, inclusive. An entry without a timestamp inherits that of the preceding entry. */
   readonly since?: Date | undefined;
   /** The latest time, inclusive. */
   readonly until?: Date | undefined;
@@ -93,11 +93,8 @@ export class Selection {
   /** Throws `usage` if a range is empty, or if the regular expression or condition is invalid. */
   static async create(request: SelectionRequest, estimatedTimes?: LogTimes): Promise<Selection> {
     const { where } = request;
-    return new Selection(
-      request,
-      where === undefined ? undefined : await Expression.compile<WhereVariables>(where, WHERE_CONTEXT),
-      estimatedTimes,
-    );
+    const condition = where === undefined ? undefined : await Expression.compile<WhereVariables>(where, WHERE_CONTEXT);
+    return new Selection(request, condition, estimatedTimes);
   }
 
   estimateTime({ index }: LogEntry): TimeHint | undefined {
@@ -108,7 +105,7 @@ export class Selection {
     return this.#sinceMs !== Number.NEGATIVE_INFINITY || this.#untilMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Whether an entry passes all filters except the index range. `timeMs` comes from `EntryTimeTracker`. */
+  /** Whether an entry passes all filters except the index range. `timeMs` is its own or its inherited time. */
   matches(entry: LogEntry, timeMs: number | undefined): boolean {
     if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
     if (this.#term !== undefined && entry.term !== this.#term) return false;
@@ -157,7 +154,8 @@ export class Selector {
   readonly #isTailing: boolean;
   /** True for etcd's log, which is never truncated: a new leader appends the same indexes again. */
   readonly #canIndexesRepeat: boolean;
-  readonly #timeTracker = new EntryTimeTracker();
+  /** The latest timestamp so far, which an entry without one inherits. */
+  #timeMs: number | undefined;
   #currentIndex = 0n;
 
   constructor(
@@ -173,12 +171,13 @@ export class Selector {
   evaluate(item: LogItem): SelectorDecision {
     const { fromIndex, toIndex, hasTimeRange } = this.#selection;
     // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
-    const timeMs = hasTimeRange && item.type === 'entry' ? this.#timeTracker.observe(item.frame) : undefined;
+    if (hasTimeRange && item.type === 'entry')
+      this.#timeMs = getPayloadTimeMs(decodeEntryPayload(item.frame)) ?? this.#timeMs;
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
     if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
     const isInRange = this.#currentIndex >= fromIndex;
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
-    const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, timeMs));
+    const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
     return { isShown, shouldStop: isLastOfRange && this.#isTailing && !this.#canIndexesRepeat };
   }
 }
@@ -192,16 +191,5 @@ function compileGrepPattern(pattern: string): RegExp {
       suggestions: ['To match a special character itself, put a backslash before it: --grep "a\\.b"'],
       cause: error,
     });
-  }
-}
-
-/** Assigns times to the entries of a log. The entries must arrive in order. */
-class EntryTimeTracker {
-  #latestTimeMs: number | undefined;
-
-  /** Returns the entry's timestamp, or else that of the nearest earlier entry that has one. Undefined if there is none. */
-  observe(entry: LogEntry): number | undefined {
-    this.#latestTimeMs = getPayloadTimeMs(decodeEntryPayload(entry)) ?? this.#latestTimeMs;
-    return this.#latestTimeMs;
   }
 }

@@ -48,27 +48,26 @@ export interface BisectChange extends ReplayedChange {
   readonly words?: string;
 }
 
-export type BisectResult =
-  /** The condition is true after this entry and false before it. `keys` is the number of keys after it, if any. */
-  (
-    | {
-        readonly type: 'found';
-        readonly row: InspectRow;
-        readonly changes: readonly BisectChange[];
-        readonly keys: number | null;
-      }
-    /** No entry turns the condition from false to true. */
-    | {
-        readonly type: 'none';
-        readonly lastIndex: bigint;
-        readonly wasAlwaysTrue: boolean;
-        /** Whether the condition was true in the initial state, or in a state restored from a snapshot. */
-        readonly heldBefore: boolean;
-      }
-  ) & {
-    /** One sentence for each gap in the replayed state, such as missing entries. */
-    readonly gaps: readonly string[];
-  };
+/** The condition is true after this entry and false before it. */
+interface BisectMatch {
+  readonly type: 'found';
+  readonly row: InspectRow;
+  readonly changes: readonly BisectChange[];
+  /** The number of keys after the entry; null for a machine without keys. */
+  readonly keys: number | null;
+}
+
+/** No entry turns the condition from false to true. */
+interface BisectMiss {
+  readonly type: 'none';
+  readonly lastIndex: bigint;
+  readonly wasAlwaysTrue: boolean;
+  /** Whether the condition was true in the initial state, or in a state restored from a snapshot. */
+  readonly heldBefore: boolean;
+}
+
+/** `gaps` has one sentence for each gap in the replayed state, such as missing entries. */
+export type BisectResult = (BisectMatch | BisectMiss) & { readonly gaps: readonly string[] };
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
 export function compileBisectCondition(text: string): Promise<Expression<ConditionVariables>> {

@@ -26,20 +26,12 @@ export interface RecordedChange<Item> {
 }
 
 /** A node in the linked list of one key's changes, which runs from newest to oldest. */
-class ChangeLink<Item> {
+interface ChangeLink<Item> {
   readonly index: bigint;
   readonly isRefused: boolean;
   readonly item: Item;
   readonly bytes: number;
   previous: ChangeLink<Item> | undefined;
-
-  constructor(change: RecordedChange<Item>, previous: ChangeLink<Item> | undefined) {
-    this.index = change.index;
-    this.isRefused = change.isRefused === true;
-    this.item = change.item;
-    this.bytes = CHANGE_OVERHEAD_BYTES + change.valueBytes;
-    this.previous = previous;
-  }
 }
 
 /** A key's change at one entry, with the key's previous and next changes. */
@@ -89,15 +81,15 @@ export class ChangeWindow<Item> {
 
   /** Adds a change. Changes must arrive in index order. Throws `too-large` if there are too many keys. */
   add(change: RecordedChange<Item>): void {
-    const { key, index, coversKey } = change;
+    const { key, index, item, valueBytes, isRefused = false, coversKey } = change;
     if (coversKey !== undefined) {
       this.#rangeChanges.push(change);
       return this.#addOutsideBytes(CHANGE_OVERHEAD_BYTES);
     }
     const previous = this.#latestByKey.get(key);
     const isPastWindow = this.#isPastWindow(change);
-    if (isPastWindow && (change.isRefused === true || this.#isPastWindow(previous))) return;
-    const link = new ChangeLink(change, previous);
+    if (isPastWindow && (isRefused || this.#isPastWindow(previous))) return;
+    const link = { index, isRefused, item, bytes: CHANGE_OVERHEAD_BYTES + valueBytes, previous };
     this.#latestByKey.set(key, link);
     if (isPastWindow) return this.#addOutsideBytes(link.bytes);
     this.#windowChanges.push(link);

@@ -3,7 +3,7 @@ import { TimeSlice } from '../browse/time-slice.ts';
 import { SecretMasker } from '../entry/secrets.ts';
 import type { WriterStatus } from '../source/read-log.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
-import { type AdjacentChanges, ChangeWindow } from './change-window.ts';
+import { ChangeWindow } from './change-window.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-replay.ts';
 
 /** An entry, and one of the keys that its command writes. */
@@ -32,33 +32,17 @@ export type KeyHistoryResult =
   | { readonly type: 'reading' }
   | { readonly type: 'refused'; readonly reason: string };
 
-export interface KeyHistoryLoaderOptions extends Omit<NearbyChangesOptions, 'key'> {
-  /** Called when the result of the latest query may have changed. */
-  readonly onUpdate: () => void;
-}
-
-/** One pass over the log, from its start. */
-interface LogPass {
-  readonly changes: NearbyChanges;
-  /** The only key that this pass tracks; undefined if it tracks all keys. */
-  readonly onlyKey: string | undefined;
-  readonly backgroundRun: BackgroundRun<void>;
-  readonly lastIndexAtStart: bigint;
-  hasEnded: boolean;
-  failure: RaftError | undefined;
-}
-
 /** From a larger snapshot or database, only the queried key is loaded. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
-export interface NearbyChangesOptions {
+export interface KeyHistoryLoaderOptions {
   /** Whether a node is writing to the log. Default: `none`. */
   readonly writer?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
   /** The memory limit for the changes on each side of the entry. `ChangeWindow` supplies the default. */
   readonly sideBytesMax?: number | undefined;
-  /** Restricts tracking to one key, to save memory. Default: all keys. */
-  readonly key?: string | undefined;
+  /** Called when the result of the latest query may have changed. */
+  readonly onUpdate: () => void;
 }
 
 /**
@@ -93,16 +77,15 @@ export class KeyHistoryLoader {
     const isNewIndex = target.index !== this.#lastQueriedIndex;
     this.#lastQueriedIndex = target.index;
     this.#pendingQuery = target;
-    if (
-      this.#pass === undefined ||
-      !canAnswerQuery(this.#pass, target) ||
-      (isNewIndex && shouldRepeatPass(this.#pass, target, lastLogIndex))
-    )
-      this.#startPass(target, lastLogIndex);
-    const pass = this.#pass;
-    if (pass === undefined) return { type: 'reading' };
+    let pass = this.#pass;
+    if (pass?.canAnswer(target) !== true || (isNewIndex && pass.shouldRepeat(target, lastLogIndex))) {
+      pass?.backgroundRun.close();
+      const onlyKey = this.#hasTooManyKeys ? target.key : undefined;
+      pass = new LogPass(this.#source, this.#options, { targetIndex: target.index, onlyKey, lastLogIndex });
+      this.#pass = pass;
+    }
     const result = this.#getCachedOrCompute(pass, target);
-    if (!hasReadEnough(pass, result)) this.#resumePass(pass);
+    if (!pass.hasReadEnough(result)) this.#resumePass(pass);
     return result;
   }
 
@@ -110,13 +93,10 @@ export class KeyHistoryLoader {
     const cached = this.#cachedQuery;
     const isSameQuery =
       cached?.pass === pass && cached.target.key === target.key && cached.target.index === target.index;
-    const {
-      hasEnded,
-      changes: { lastReadIndex },
-    } = pass;
+    const { hasEnded, lastReadIndex } = pass;
     const isCacheCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
-    if (isSameQuery && isCacheCurrent && hasReadEnough(pass, cached.result)) return cached.result;
-    const result = computeResult(pass, target);
+    if (isSameQuery && isCacheCurrent && pass.hasReadEnough(cached.result)) return cached.result;
+    const result = pass.computeResult(target);
     this.#cachedQuery = { pass, target, lastReadIndex, hasEnded, result };
     return result;
   }
@@ -128,7 +108,7 @@ export class KeyHistoryLoader {
 
   /** Discards the results if they depend on entries from `index` on, which are being replaced. */
   invalidateFrom(index: bigint): void {
-    if (this.#pass !== undefined && index <= this.#pass.changes.lastReadIndex) this.close();
+    if (this.#pass !== undefined && index <= this.#pass.lastReadIndex) this.close();
   }
 
   close(): void {
@@ -138,28 +118,11 @@ export class KeyHistoryLoader {
     this.#cachedQuery = undefined;
   }
 
-  #startPass({ key: requestedKey, index }: KeyAtEntry, lastLogIndex: bigint): void {
-    const pendingQuery = this.#pendingQuery;
-    this.close();
-    this.#pendingQuery = pendingQuery;
-    const key = this.#hasTooManyKeys ? requestedKey : undefined;
-    const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
-    const backgroundRun = new BackgroundRun((signal) => changes.read(signal));
-    this.#pass = {
-      changes,
-      onlyKey: key,
-      backgroundRun,
-      lastIndexAtStart: lastLogIndex,
-      hasEnded: false,
-      failure: undefined,
-    };
-  }
-
   /** Reads on until the latest query is answered and the window around its entry is full. */
   #resumePass(pass: LogPass): void {
     void pass.backgroundRun.resume({
       needsMoreSteps: () =>
-        this.#pendingQuery !== undefined && !hasReadEnough(pass, computeResult(pass, this.#pendingQuery)),
+        this.#pendingQuery !== undefined && !pass.hasReadEnough(pass.computeResult(this.#pendingQuery)),
       onStep: ({ done }) => {
         pass.hasEnded = done === true;
       },
@@ -185,58 +148,73 @@ function describeFailure({ code, message }: RaftError): string {
   return code === 'damaged' ? 'What it changed is unknown, because the log before it is damaged.' : message;
 }
 
-/** Whether a pass has the result for `target`, or will reach it. */
-function canAnswerQuery({ onlyKey, changes: { window } }: LogPass, target: KeyAtEntry): boolean {
-  return (onlyKey === undefined || onlyKey === target.key) && window.containsIndex(target.index);
-}
-
-/** Whether a finished pass failed with a transient error, or appended entries may change its result. */
-function shouldRepeatPass(pass: LogPass, target: KeyAtEntry, lastLogIndex: bigint): boolean {
-  if (!pass.hasEnded) return false;
-  if (pass.failure !== undefined && !isPermanentLogError(pass.failure)) return true;
-  if (lastLogIndex <= pass.lastIndexAtStart || lastLogIndex <= pass.changes.lastReadIndex) return false;
-  const result = computeResult(pass, target);
-  // Appended entries matter only if the key's next change has not been found yet.
-  return result.type !== 'story' || result.next === undefined;
-}
-
-function hasReadEnough({ hasEnded, changes: { window } }: LogPass, result: KeyHistoryResult): boolean {
-  return hasEnded || (window.isFull && result.type === 'story' && !result.isReading);
-}
-
-function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryResult {
-  const { changes, hasEnded, failure } = pass;
-  if (index > changes.lastReadIndex) {
-    if (failure !== undefined) return { type: 'refused', reason: describeFailure(failure) };
-    if (!hasEnded) {
-      changes.window.advanceTarget(index);
-      return { type: 'reading' };
-    }
-  }
-  const adjacent = changes.findAdjacentChanges(key, index);
-  const resumedAt = changes.findIndexAfterGap(index);
-  const gapField = resumedAt === undefined ? {} : { resumedAt };
-  return { type: 'story', key, ...adjacent, ...gapField, isReading: adjacent.next === undefined && !hasEnded };
-}
-
-/** The changes to all keys near one entry, in the part of the log that has been read so far. */
-class NearbyChanges {
-  readonly window: ChangeWindow<unknown>;
+/** One pass over the log from its start. It keeps the changes near one entry, in the part that it has read so far. */
+class LogPass {
+  readonly backgroundRun = new BackgroundRun((signal) => this.#read(signal));
+  /** The only key that this pass tracks, to save memory; undefined if it tracks all keys. */
+  readonly onlyKey: string | undefined;
   lastReadIndex = 0n;
+  hasEnded = false;
+  failure: RaftError | undefined;
   readonly #source: ReplaySource;
-  readonly #options: NearbyChangesOptions;
+  readonly #options: KeyHistoryLoaderOptions;
+  readonly #window: ChangeWindow<unknown>;
+  readonly #lastIndexAtStart: bigint;
   #recorder: ChangeRecorder | undefined;
   #indexesAfterGaps: readonly bigint[] = [];
 
-  constructor(source: ReplaySource, targetIndex: bigint, options: NearbyChangesOptions) {
-    this.window = new ChangeWindow(targetIndex, options.sideBytesMax);
+  constructor(
+    source: ReplaySource,
+    options: KeyHistoryLoaderOptions,
+    start: { readonly targetIndex: bigint; readonly onlyKey: string | undefined; readonly lastLogIndex: bigint },
+  ) {
     this.#source = source;
     this.#options = options;
+    this.#window = new ChangeWindow(start.targetIndex, options.sideBytesMax);
+    this.onlyKey = start.onlyKey;
+    this.#lastIndexAtStart = start.lastLogIndex;
+  }
+
+  /** Whether this pass has the result for `target`, or will reach it. */
+  canAnswer(target: KeyAtEntry): boolean {
+    return (this.onlyKey === undefined || this.onlyKey === target.key) && this.#window.containsIndex(target.index);
+  }
+
+  /** Whether this pass has ended with a transient error, or appended entries may change its result. */
+  shouldRepeat(target: KeyAtEntry, lastLogIndex: bigint): boolean {
+    if (!this.hasEnded) return false;
+    if (this.failure !== undefined && !isPermanentLogError(this.failure)) return true;
+    if (lastLogIndex <= this.#lastIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
+    const result = this.computeResult(target);
+    // Appended entries matter only if the key's next change has not been found yet.
+    return result.type !== 'story' || result.next === undefined;
+  }
+
+  hasReadEnough(result: KeyHistoryResult): boolean {
+    return this.hasEnded || (this.#window.isFull && result.type === 'story' && !result.isReading);
+  }
+
+  computeResult({ key, index }: KeyAtEntry): KeyHistoryResult {
+    if (index > this.lastReadIndex) {
+      if (this.failure !== undefined) return { type: 'refused', reason: describeFailure(this.failure) };
+      if (!this.hasEnded) {
+        this.#window.advanceTarget(index);
+        return { type: 'reading' };
+      }
+    }
+    const adjacent = this.#window.findAdjacent(key, index);
+    const [change, previous, next] = [adjacent.change, adjacent.previous, adjacent.next].map((item) =>
+      item === undefined ? undefined : this.#recorder?.toKeyChange(item, key),
+    );
+    const resumedAt = this.#indexesAfterGaps.findLast((each) => each <= index);
+    const gapField = resumedAt === undefined ? {} : { resumedAt };
+    return { type: 'story', key, change, previous, next, ...gapField, isReading: next === undefined && !this.hasEnded };
   }
 
   /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
-  async *read(signal: AbortSignal): AsyncGenerator<void, void> {
-    const { key, writer = 'none', areSecretsMasked } = this.#options;
+  async *#read(signal: AbortSignal): AsyncGenerator<void, void> {
+    const key = this.onlyKey;
+    const { writer = 'none', areSecretsMasked } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
     const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), decodesValues: true });
@@ -245,9 +223,9 @@ class NearbyChanges {
     const sink: ChangeSink<unknown> = {
       // A replay of one key still reports the rejected writes of other keys.
       add: (change) => {
-        if (change.coversKey !== undefined || (key ?? change.key) === change.key) this.window.add(change);
+        if (change.coversKey !== undefined || (key ?? change.key) === change.key) this.#window.add(change);
       },
-      findLatest: (name) => this.window.findLatest(name),
+      findLatest: (name) => this.#window.findLatest(name),
     };
     const slice = new TimeSlice();
     for await (const batch of replay.batches) {
@@ -259,16 +237,5 @@ class NearbyChanges {
       yield;
       slice.restart();
     }
-  }
-
-  findAdjacentChanges(key: string, index: bigint): AdjacentChanges<KeyChange> {
-    const { change, previous, next } = this.window.findAdjacent(key, index);
-    const toKeyChange = (item: unknown) => (item === undefined ? undefined : this.#recorder?.toKeyChange(item, key));
-    return { change: toKeyChange(change), previous: toKeyChange(previous), next: toKeyChange(next) };
-  }
-
-  /** Returns the index at which the log resumes after the last gap before `index`; undefined if there is no such gap. */
-  findIndexAfterGap(index: bigint): bigint | undefined {
-    return this.#indexesAfterGaps.findLast((each) => each <= index);
   }
 }

@@ -1,6 +1,5 @@
 // The interfaces for replaying a log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
-/** A replayable log. `raft log state`, `blame`, `bisect` and the inspector's key history need only this interface. */
 import type { Position } from '../../logfmt/frame.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentItem } from '../source/log-file.ts';
@@ -12,6 +11,7 @@ import type { ChangeWindow } from './change-window.ts';
 import type { KeyState, KeyStateItem } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
 
+/** A replayable log. `raft log state`, `blame`, `bisect` and the inspector's key history need only this interface. */
 export interface ReplaySource {
   /**
    * Loads the initial state and returns a replay that starts from it. Errors: `unsupported` if that state is needed

@@ -26,7 +26,7 @@ export async function openNativeReplay(
     note,
     gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
-    listItems: () => [...replay.listItems()].map(([name, item]) => ({ key: name, ...item })),
+    listItems: () => replay.listItems(),
     listHeldLocks: () => replay.heldLocks,
     createRecorder: createNativeRecorder,
   };

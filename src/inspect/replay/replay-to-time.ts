@@ -7,8 +7,8 @@ import { TimeSearch } from './time-search.ts';
 
 export interface BoundedReplay {
   readonly replay: Replay;
-  /** The index of the last entry to apply. */
-  readonly at: bigint;
+  /** The index of the last entry to apply; undefined for the end of the log. */
+  readonly at: bigint | undefined;
   /** A caveat for the user if the last entries up to `at` have no timestamp. */
   readonly note: string | undefined;
 }
@@ -17,7 +17,7 @@ export interface BoundedReplay {
 export async function startBoundedReplay(
   location: LogLocation,
   { at, ...options }: Omit<ReplayOptions & ReplayStartOptions, 'at'> & { readonly at?: bigint | Date | undefined },
-): Promise<Omit<BoundedReplay, 'at'> & { readonly at: bigint | undefined }> {
+): Promise<BoundedReplay> {
   if (at instanceof Date) return await startReplayToTime(location, at, options);
   return { replay: await startReplay(location, { ...options, at }), at, note: undefined };
 }

@@ -12,7 +12,7 @@ import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
-import { type LogIndex, logIndex, term } from '../../raft/model/brands.ts';
+import { logIndex, term } from '../../raft/model/brands.ts';
 import { decodePayload, getEntryFeatureLevel, getPayloadTime, type Payload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Change } from '../../raft/state-machine.ts';
@@ -24,13 +24,8 @@ import type { LogProgress } from '../source/progress.ts';
 import { type ReadOptions, readLog } from '../source/read-log.ts';
 import { listSnapshotFiles, loadSnapshot } from '../source/snapshot-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { KeyStateItem } from './key-state.ts';
 import { type LockChange, LockChangeTracker } from './lock-changes.ts';
-
-interface ReplayedItem {
-  readonly value: string;
-  /** The index of the entry that wrote the value. */
-  readonly index: LogIndex;
-}
 
 export interface ReplayedChange {
   readonly key: string;
@@ -118,11 +113,11 @@ export class Replay {
     return this.#reportedValues;
   }
 
-  *listItems(): Generator<readonly [string, ReplayedItem], void> {
-    for (const key of [...this.#reportedValues.keys()].sort()) {
+  listItems(): readonly KeyStateItem[] {
+    return [...this.#reportedValues.keys()].sort().map((key) => {
       const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
-      yield [key, { value, index }];
-    }
+      return { key, value, index };
+    });
   }
 
   /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
@@ -230,18 +225,15 @@ export function replayLog(
   replay: Replay,
   options: ReplayOptions = {},
 ): AsyncGenerator<ReplayStep, void> {
-  return replayItems(readLog(location, options), { location, replay, ...options });
+  return replayItems(readLog(location, options), location, replay, options);
 }
 
 /** Like `replayLog`, but takes the entries from `items` instead of reading the files. */
 export async function* replayItems(
   items: AsyncIterable<SegmentItem>,
-  {
-    location,
-    replay,
-    at,
-    progress,
-  }: Omit<ReplayOptions, keyof ReadOptions> & { readonly location: LogLocation; readonly replay: Replay },
+  location: LogLocation,
+  replay: Replay,
+  { at, progress }: ReplayOptions = {},
 ): AsyncGenerator<ReplayStep, void> {
   const firstIndex = replay.startIndex + 1n;
   let expectedIndex = firstIndex;

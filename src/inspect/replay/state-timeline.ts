@@ -150,7 +150,7 @@ export class StateTimeline {
     );
     // The requested entry may be the last one in the snapshot.
     yield undefined;
-    yield* replayItems(tailUntilTruncated(this.#location, signal), { location, replay });
+    yield* replayItems(tailUntilTruncated(this.#location, signal), location, replay);
   }
 
   #restart(): void {
@@ -185,7 +185,7 @@ async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): 
 
 /** Whether the replay applied this index with another term, so a new leader has truncated the log (§5.3). */
 function hasConflictingEntry({ terms, startIndex, appliedIndex }: ReplayRun, index: bigint, term: bigint): boolean {
-  return index > startIndex && index <= appliedIndex && terms.getRunValue(terms.findRun(Number(index))) !== term;
+  return index > startIndex && index <= appliedIndex && terms.findValue(Number(index)) !== term;
 }
 
 /** Whether to restart a failed replay: after a transient error, once another unreached entry is requested. */
@@ -210,10 +210,7 @@ function lookUpMachineState(replay: Replay, index: bigint): StateLookupResult {
 function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.appliedIndex = frame.index;
   run.machineState = undefined;
-  const { runCount: termRunCount } = run.terms;
-  if (termRunCount === 0 || run.terms.getRunValue(termRunCount - 1) !== frame.term) {
-    run.terms.startRun(Number(frame.index), frame.term);
-  }
+  run.terms.add(Number(frame.index), frame.term);
   if (!run.hasKvCommands) detectKvCommand(run, frame);
   if (lock !== undefined) run.lockState.applyChange(frame.index, formatLockChange(lock));
   for (const change of changes) run.keyState.applyChange(frame.index, change);

@@ -24,11 +24,8 @@ export interface StateExcerpt {
   readonly items: readonly StateItem[];
 }
 
-interface UndoRecord {
+interface UndoRecord extends ReplayedChange {
   readonly index: bigint;
-  readonly key: string;
-  readonly before: string | null;
-  readonly after: string | null;
 }
 
 /**
@@ -154,11 +151,11 @@ function estimateTextBytes(...texts: readonly string[]): number {
 }
 
 function truncateChange({ key, before, after }: UndoRecord): ReplayedChange {
-  return { key: truncateForDisplay(key), before: truncateOrNull(before), after: truncateOrNull(after) };
-}
-
-function truncateOrNull(text: string | null): string | null {
-  return text === null ? null : truncateForDisplay(text);
+  return {
+    key: truncateForDisplay(key),
+    before: before && truncateForDisplay(before),
+    after: after && truncateForDisplay(after),
+  };
 }
 
 function truncateForDisplay(text: string): string {

@@ -2,6 +2,7 @@
 
 import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
+import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatPayloadPreview, type OutputRowOptions } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
@@ -228,10 +229,7 @@ function areContradictory(versions: readonly EntryVersion[]): boolean {
 }
 
 function getHighestCommitIndex(cursors: readonly LogCursor[]): bigint {
-  return cursors.reduce(
-    (highest, { committedThrough }) => (committedThrough > highest ? committedThrough : highest),
-    0n,
-  );
+  return cursors.reduce((highest, { committedThrough }) => maxBigInt(highest, committedThrough), 0n);
 }
 
 function toDiffVersion({ frame, cursors }: EntryVersion, secrets: SecretMasker | undefined): DiffVersion {
@@ -254,7 +252,7 @@ function toDiffRange({ from, to, term, cursors, unreadableLogs }: EntryRange): D
     term: String(term),
     logs: listLogNames(cursors),
     unreadable: unreadableLogs,
-    committedThrough: commitIndex < from ? null : String(commitIndex < to ? commitIndex : to),
+    committedThrough: commitIndex < from ? null : String(minBigInt(commitIndex, to)),
   };
 }
 

@@ -78,20 +78,16 @@ export async function* exportParquet(
 
 class RowGroup {
   readonly #columns = EXPORT_COLUMNS.map((name) => ({ name, data: [] as unknown[] }));
-  #rowCount = 0;
+  rowCount = 0;
   #commandBytes = 0;
 
-  get rowCount(): number {
-    return this.#rowCount;
-  }
-
   get isFull(): boolean {
-    return this.#rowCount >= EXPORT_GROUP_ROWS_MAX || this.#commandBytes >= EXPORT_GROUP_BYTES_MAX;
+    return this.rowCount >= EXPORT_GROUP_ROWS_MAX || this.#commandBytes >= EXPORT_GROUP_BYTES_MAX;
   }
 
   add(row: ExportRow): void {
     for (const { name, data } of this.#columns) data.push(toParquetValue(row, name));
-    this.#rowCount++;
+    this.rowCount++;
     this.#commandBytes += row.size;
   }
 
@@ -102,7 +98,7 @@ class RowGroup {
       offsetIndex: false,
       ...COLUMN_SPECS[name].writeOptions,
     }));
-    return { columnData, rowGroupSize: this.#rowCount, pageSize: PAGE_BYTES };
+    return { columnData, rowGroupSize: this.rowCount, pageSize: PAGE_BYTES };
   }
 }
 

@@ -2,8 +2,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
-import { WhereVariables } from '../entry/expression/entry-values.ts';
 import { type OutputRowOptions, readSelectedItems } from '../entry/output-rows.ts';
+import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
 import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
@@ -80,7 +80,7 @@ export async function* exportPeterbourgonLog(
     progress?.(segmentItem);
     lastIndex = item.frame.index;
     counters.entries++;
-    if (new WhereVariables(item.frame).kind !== 'command') counters.nonCommands++;
+    if (getPayloadKind(decodeEntryPayload(item.frame)) !== 'command') counters.nonCommands++;
     yield encodeRawFrame(item.frame);
   }
   if (lastIndex < throughIndex) throw createIncompleteLogError(location, lastIndex, throughIndex);

@@ -1,5 +1,6 @@
 // Classifies each log of a cluster relative to the newest one: up to date, behind or diverged.
 
+import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { Position } from '../../logfmt/frame.ts';
 
 /** Consecutive entries of one term, from index `from` to `to`, inclusive. */
@@ -79,7 +80,7 @@ function computeStanding(
   if (newest.last?.term === last.term && newest.last.index === last.index)
     return { standing: 'newest', agreesThrough, deposed: null };
   if (lastSharedIndex === last.index) return { standing: 'behind', agreesThrough, deposed: null };
-  const overlapStart = first.index > newest.first.index ? first.index : newest.first.index;
+  const overlapStart = maxBigInt(first.index, newest.first.index);
   const firstDivergentIndex = lastSharedIndex === undefined ? overlapStart : lastSharedIndex + 1n;
   if (firstDivergentIndex > last.index) return UNKNOWN_STANDING;
   const deposed = {
@@ -100,7 +101,7 @@ function findLastSharedIndex(one: readonly TermRun[], other: readonly TermRun[])
   for (const { term, to } of one.toReversed()) {
     while ((other[otherRunNumber]?.term ?? 0n) > term) otherRunNumber--;
     const otherRun = other[otherRunNumber];
-    if (otherRun?.term === term) return to < otherRun.to ? to : otherRun.to;
+    if (otherRun?.term === term) return minBigInt(to, otherRun.to);
   }
   return undefined;
 }

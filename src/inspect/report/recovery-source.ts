@@ -99,13 +99,8 @@ async function findOrphanedSavedState(path: string): Promise<RestorableState | u
 function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: number): Candidate | undefined {
   const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[logNumber], 'the summary of a log');
   if (isDamaged || last === null || lastTerm === null) return undefined;
-  const position = { index: BigInt(last), term: BigInt(lastTerm) };
-  return {
-    log,
-    lastPosition: position,
-    commitIndex: BigInt(committedThrough),
-    hasNewestEntry: newest.includes(log.name),
-  };
+  const lastPosition = { index: BigInt(last), term: BigInt(lastTerm) };
+  return { log, lastPosition, commitIndex: BigInt(committedThrough), hasNewestEntry: newest.includes(log.name) };
 }
 
 /** Runs the checks of `raft log verify` and returns only the verdict. */

@@ -1,4 +1,3 @@
-import { STATS_GROUPS_MAX } from '../../lib/limits.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
 import { findSnapshotMachine } from '../../raft/machine/machine-name.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
@@ -6,7 +5,7 @@ import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { GroupStats } from './stats.ts';
-import { addToBoundedTally, getKeyPrefix, sortTalliesByBytes, type Tally } from './tally.ts';
+import { addToBoundedTally, getKeyPrefix, listGroupsBySize, type Tally } from './tally.ts';
 
 /** A summary of a snapshot, as `raft snapshot inspect --json` prints it. */
 export interface SnapshotStats {
@@ -34,12 +33,7 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
   const items = restoreKvItems(state, info.index);
   const talliesByPrefix = new Map<string | null, Tally>();
   for (const [key, { value }] of items ?? [])
-    addToBoundedTally(
-      talliesByPrefix,
-      getKeyPrefix(key),
-      Buffer.byteLength(key) + Buffer.byteLength(value),
-      STATS_GROUPS_MAX,
-    );
+    addToBoundedTally(talliesByPrefix, getKeyPrefix(key), Buffer.byteLength(key) + Buffer.byteLength(value));
   return {
     clusterId,
     index,
@@ -49,7 +43,7 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
     bytes,
     machine: items === undefined ? findMachineName(state) : 'kv',
     keys: items?.size ?? null,
-    prefixes: sortTalliesByBytes(talliesByPrefix).map(([name, tally]) => ({ name, ...tally })),
+    prefixes: listGroupsBySize(talliesByPrefix),
   };
 }
 

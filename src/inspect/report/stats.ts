@@ -1,6 +1,5 @@
 import {
   STATS_CLIENTS_MAX,
-  STATS_GROUPS_MAX,
   STATS_KEYS_MAX,
   STATS_LARGEST_MAX,
   STATS_NAMES_MAX,
@@ -13,14 +12,16 @@ import { formatPayloadPreview, type OutputRowOptions, readSelectedItems } from '
 import { decodeEntryPayload, getCommandSize, getEntrySizeOnDisk, getPayloadKind } from '../entry/payload.ts';
 import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
+import type { PositionJson } from '../source/verify.ts';
+import { toPositionJson } from '../source/verify.ts';
 import type { EntryWrites, LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {
   addToBoundedTally,
   addToTally,
   getKeyPrefix,
+  listGroupsBySize,
   type PrefixOptions,
-  sortTalliesByBytes,
   type Tallies,
   type Tally,
 } from './tally.ts';
@@ -34,8 +35,8 @@ export interface LogStats {
   readonly bytes: number;
   /** The number of damaged ranges, excluding preallocated zeros. */
   readonly problems: number;
-  readonly first: StatsPosition | null;
-  readonly last: StatsPosition | null;
+  readonly first: PositionJson | null;
+  readonly last: PositionJson | null;
   /** The first `STATS_TERMS_MAX` terms, in log order. */
   readonly terms: readonly TermStats[];
   /** The number of further terms that `terms` omits. */
@@ -60,11 +61,6 @@ export interface LogStats {
   readonly keyBytesMissedMax: number;
   /** The maximum amount by which a client's byte count within a prefix may be too low. */
   readonly prefixClientBytesMissedMax: number;
-}
-
-export interface StatsPosition {
-  readonly index: string;
-  readonly term: string;
 }
 
 export interface TermStats extends Tally {
@@ -176,13 +172,13 @@ class StatsCollector {
     this.#totalBytes += bytesOnDisk;
     addToTally(this.#talliesByKind, kind, bytesOnDisk);
     addToTally(this.#talliesBySize, commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)), bytesOnDisk);
-    if (kind === 'command' || kind === 'session')
-      addToBoundedTally(this.#talliesByClient, client, bytesOnDisk, STATS_GROUPS_MAX);
+    if (kind === 'command' || kind === 'session') addToBoundedTally(this.#talliesByClient, client, bytesOnDisk);
+    const hasPrefixOptions = this.#options.separators !== undefined || this.#options.depth !== undefined;
     for (const { op, key, group, valueBytes, isRead } of changes) {
-      if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk, STATS_GROUPS_MAX);
+      if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk);
       if (key === '') continue;
-      const prefix = this.#hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
-      addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk, STATS_GROUPS_MAX);
+      const prefix = hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
+      addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk);
       if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);
       if (isRead !== true) this.#heaviestKeys.add(key, bytesOnDisk, valueBytes);
     }
@@ -201,8 +197,8 @@ class StatsCollector {
       entries: this.#entryCount,
       bytes: this.#totalBytes,
       problems: this.problemCount,
-      first: toStatsPosition(this.#first),
-      last: toStatsPosition(this.#last),
+      first: toPositionJson(this.#first),
+      last: toPositionJson(this.#last),
       terms: this.#terms.map(({ term, entries, bytes, firstIndex, lastIndex }) => ({
         term: String(term),
         entries,
@@ -212,18 +208,17 @@ class StatsCollector {
       })),
       termsLeftOut: this.#omittedTermCount,
       emptyTerms: this.#emptyTerms,
-      kinds: sortTalliesByBytes(this.#talliesByKind).map(([kind, tally]) => ({ kind, ...tally })),
+      kinds: listGroupsBySize(this.#talliesByKind).map(({ name, ...tally }) => ({ kind: name, ...tally })),
       sizes: [...this.#talliesBySize]
         .sort(([a], [b]) => a - b)
         .map(([from, tally]) => ({ from, to: Math.max(0, 2 * from - 1), ...tally })),
       largest: this.#largestEntries,
-      operations: sortTalliesByBytes(this.#talliesByOperation).map(([name, tally]) => ({ name, ...tally })),
-      prefixes: sortTalliesByBytes(this.#talliesByPrefix).map(([name, tally]) => ({
-        name,
-        ...tally,
-        clients: clientsByPrefix.get(name) ?? [],
+      operations: listGroupsBySize(this.#talliesByOperation),
+      prefixes: listGroupsBySize(this.#talliesByPrefix).map((group) => ({
+        ...group,
+        clients: clientsByPrefix.get(group.name) ?? [],
       })),
-      clients: sortTalliesByBytes(this.#talliesByClient).map(([name, tally]) => ({ name, ...tally })),
+      clients: listGroupsBySize(this.#talliesByClient),
       keys: keys.slice(0, STATS_KEYS_MAX).map(toKeyStats),
       growingKeys: keys
         .filter((key) => computeValueGrowth(key) > 0)
@@ -262,11 +257,6 @@ class StatsCollector {
     else this.#omittedTermCount++;
   }
 
-  get #hasPrefixOptions(): boolean {
-    const { separators, depth } = this.#options;
-    return separators !== undefined || depth !== undefined;
-  }
-
   #trackLargest(frame: LogEntry, segment: SegmentFile): void {
     const smallestListed = this.#largestEntries[STATS_LARGEST_MAX - 1];
     if (smallestListed !== undefined && getCommandSize(frame) <= smallestListed.size) return;
@@ -284,10 +274,6 @@ function computeValueGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHi
 function toKeyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
   const valueSizes = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
   return { key: name, entries, bytes, ...valueSizes };
-}
-
-function toStatsPosition(position: Position | undefined): StatsPosition | null {
-  return position === undefined ? null : { index: String(position.index), term: String(position.term) };
 }
 
 function toLargeEntry(frame: LogEntry): LargeEntry {

@@ -1,3 +1,5 @@
+import { STATS_GROUPS_MAX } from '../../lib/limits.ts';
+
 /** The number of entries in a group, and their total size. */
 export interface Tally {
   readonly entries: number;
@@ -22,21 +24,15 @@ export interface PrefixOptions {
   readonly depth?: number | undefined;
 }
 
-/** Counts an entry under `group`, or under null if there are already `groupsMax` other groups. */
-export function addToBoundedTally(
-  tallies: Tallies<string | null>,
-  group: string,
-  entryBytes: number,
-  groupsMax: number,
-): void {
-  addToTally(tallies, tallies.has(group) || tallies.size < groupsMax ? group : null, entryBytes);
+/** Counts an entry under `group`, or under null if there are already `STATS_GROUPS_MAX` other groups. */
+export function addToBoundedTally(tallies: Tallies<string | null>, group: string, entryBytes: number): void {
+  addToTally(tallies, tallies.has(group) || tallies.size < STATS_GROUPS_MAX ? group : null, entryBytes);
 }
 
-/** Sorts groups by size, largest first. The overflow group of `addToBoundedTally`, whose key is null, comes last. */
-export function sortTalliesByBytes<Key>(tallies: ReadonlyMap<Key, Tally>): readonly (readonly [Key, Tally])[] {
-  return [...tallies].sort(
-    ([oneKey, one], [otherKey, other]) =>
-      Number(oneKey === null) - Number(otherKey === null) || other.bytes - one.bytes || other.entries - one.entries,
+/** Lists the largest group first. The overflow group of `addToBoundedTally`, whose name is null, comes last. */
+export function listGroupsBySize<Name>(tallies: Tallies<Name>): readonly (Tally & { readonly name: Name })[] {
+  return Array.from(tallies, ([name, tally]) => ({ name, ...tally })).sort(
+    (a, b) => Number(a.name === null) - Number(b.name === null) || b.bytes - a.bytes || b.entries - a.entries,
   );
 }
 

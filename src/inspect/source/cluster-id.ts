@@ -54,11 +54,8 @@ export async function throwIfDifferentClusters(locations: readonly LogLocation[]
  */
 export async function requireSameCluster(target: LogLocation, donor: LogLocation): Promise<void> {
   await throwIfDifferentClusters([target, donor]);
-  if (
-    (await createLogSource(target).readClusterId()) === undefined ||
-    (await createLogSource(donor).readClusterId()) !== undefined
-  )
-    return;
+  if ((await createLogSource(target).readClusterId()) === undefined) return;
+  if ((await createLogSource(donor).readClusterId()) !== undefined) return;
   throw new RaftError('configuration', `Nothing shows that ${donor.path} belongs to the same cluster.`, {
     suggestions: ['Use the data directory of the other node, or a copy of all of it: --from DIRECTORY'],
   });

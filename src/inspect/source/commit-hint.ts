@@ -4,7 +4,7 @@ import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import { decodeCommitHint } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { classifySegment, LOG_DIRECTORY_NAME, type LogLocation } from './locate.ts';
+import { classifySegment, getDataDirectory, LOG_DIRECTORY_NAME, type LogLocation } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
 const COMMIT_FILE = 'commit';
@@ -19,9 +19,9 @@ const COMMIT_FILE = 'commit';
 export async function readCommitHint(location: LogLocation): Promise<bigint> {
   const lastSegment = location.segments.at(-1);
   if (lastSegment?.firstIndex === undefined) return 0n;
-  const directory = dirname(resolve(lastSegment.path));
-  if (basename(directory) !== LOG_DIRECTORY_NAME) return 0n;
-  const commitHint = await readCommitHintFile(dirname(directory));
+  const directory = getDataDirectory(location);
+  if (directory === undefined) return 0n;
+  const commitHint = await readCommitHintFile(directory);
   // Check for a later segment only after reading the hint: a running node may have just started one.
   return (await classifySegment(lastSegment)) === 'last' ? commitHint : 0n;
 }

@@ -1,4 +1,3 @@
-import type { Dirent, Stats } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
@@ -41,7 +40,9 @@ const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 
 /** `path` is a log file, a data directory or its `log`. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
 export async function locateLog(path: string): Promise<LogLocation> {
-  const stats = await readPathStats(path);
+  const stats = await stat(path).catch((error: unknown) => {
+    throw createUnreadableLogError(path, error);
+  });
   if (stats.isFile()) {
     const segment = toSegmentFile(path);
     return { kind: 'file', path, segments: [segment], end: await classifySegment(segment) };
@@ -65,13 +66,10 @@ export async function locateLog(path: string): Promise<LogLocation> {
 
 /** Lists the segments in a directory in order, or none if the directory does not exist. */
 export async function listSegments(directory: string): Promise<readonly SegmentFile[]> {
-  let dirents: readonly Dirent[];
-  try {
-    dirents = await readdir(directory, { withFileTypes: true });
-  } catch (error) {
+  const dirents = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
     if (isNotFoundError(error)) return [];
     throw createUnreadableLogError(directory, error);
-  }
+  });
   return dirents
     .filter((item) => item.isFile())
     .map((item) => toSegmentFile(join(directory, item.name)))
@@ -103,12 +101,4 @@ function toSegmentFile(path: string): SegmentFile {
   const firstIndex = BigInt(SEGMENT_NAME_PATTERN.exec(name)?.[1] ?? 0);
   const isValidIndex = firstIndex >= 1n && firstIndex <= BigInt(Number.MAX_SAFE_INTEGER);
   return { path, name, firstIndex: isValidIndex ? firstIndex : undefined };
-}
-
-async function readPathStats(path: string): Promise<Stats> {
-  try {
-    return await stat(path);
-  } catch (error) {
-    throw createUnreadableLogError(path, error);
-  }
 }

@@ -24,15 +24,18 @@ export class LogCursor {
   readonly log: NamedLog;
   readonly #commitHint: bigint;
   readonly #items: AsyncGenerator<SegmentItem, void>;
-  #current: LogEntry | undefined;
-  #first: Position | undefined;
-  #last: Position | undefined;
-  #entryCount = 0;
-  #problemCount = 0;
+  /** The current entry; undefined after the last one. */
+  current: LogEntry | undefined;
+  first: Position | undefined;
+  last: Position | undefined;
+  entryCount = 0;
+  problemCount = 0;
+  /** Whether the part read so far has damage that would prevent its server from starting. */
+  isDamaged = false;
+  /** The lowest index that has appeared twice so far. It is unknown which of the two entries is valid. */
+  repeatedIndex: bigint | undefined;
+  readonly termRuns: TermRun[] = [];
   #endsInDamage = false;
-  #repeatedIndex: bigint | undefined;
-  #isDamaged = false;
-  readonly #termRuns: TermRun[] = [];
 
   private constructor(log: NamedLog, commitHint: bigint) {
     this.log = log;
@@ -46,66 +49,26 @@ export class LogCursor {
     return cursor;
   }
 
-  /** The current entry; undefined after the last one. */
-  get current(): LogEntry | undefined {
-    return this.#current;
-  }
-
   /** Whether the current entry is an initial configuration that each server writes itself, without a leader. */
   get isAtBootstrapEntry(): boolean {
-    const writesFirstEntryLocally = this.log.location.segments[0].format?.hasPerServerFirstEntry === true;
-    const current = this.#current;
-    return (
-      writesFirstEntryLocally &&
-      current?.index === 1n &&
-      getPayloadKind(decodeEntryPayload(current)) === 'configuration'
-    );
-  }
-
-  get first(): Position | undefined {
-    return this.#first;
-  }
-
-  get last(): Position | undefined {
-    return this.#last;
-  }
-
-  get entryCount(): number {
-    return this.#entryCount;
-  }
-
-  get problemCount(): number {
-    return this.#problemCount;
-  }
-
-  /** Whether the part read so far has damage that would prevent its server from starting. */
-  get isDamaged(): boolean {
-    return this.#isDamaged;
-  }
-
-  get termRuns(): readonly TermRun[] {
-    return this.#termRuns;
-  }
-
-  /** The lowest index that has appeared twice so far. It is unknown which of the two entries is valid. */
-  get repeatedIndex(): bigint | undefined {
-    return this.#repeatedIndex;
+    if (this.current?.index !== 1n || !this.log.location.segments[0].format?.hasPerServerFirstEntry) return false;
+    return getPayloadKind(decodeEntryPayload(this.current)) === 'configuration';
   }
 
   /** The known commit index, or 0. It stays below `repeatedIndex`, so it can decrease while the log is read. */
   get committedThrough(): bigint {
-    const repeated = this.#repeatedIndex;
+    const repeated = this.repeatedIndex;
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
   /** Whether the whole log has been read, and it does not end in damage that may hide more entries. */
   get hasReachedCleanEnd(): boolean {
-    return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
+    return this.current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }
 
   async advance(): Promise<void> {
-    this.#current = undefined;
-    while (this.#current === undefined) {
+    this.current = undefined;
+    while (this.current === undefined) {
       const { done, value } = await this.#items.next();
       if (done === true) return;
       this.log.progress?.(value);
@@ -113,9 +76,9 @@ export class LogCursor {
       if (item.type === 'entry') {
         if (item.isOverwritten !== true) this.#acceptIfInOrder(item.frame);
       } else if (!isPreallocated(item.problem)) {
-        this.#problemCount++;
+        this.problemCount++;
         this.#endsInDamage ||= item.problem.fatal;
-        this.#isDamaged ||= item.problem.fatal;
+        this.isDamaged ||= item.problem.fatal;
       }
     }
   }
@@ -126,18 +89,18 @@ export class LogCursor {
 
   #acceptIfInOrder(frame: LogEntry): void {
     const { index, term } = frame;
-    if (this.#last !== undefined && index <= this.#last.index) {
-      if (this.#repeatedIndex === undefined || index < this.#repeatedIndex) this.#repeatedIndex = index;
+    if (this.last !== undefined && index <= this.last.index) {
+      if (this.repeatedIndex === undefined || index < this.repeatedIndex) this.repeatedIndex = index;
       return;
     }
-    if (this.#last !== undefined && term < this.#last.term) return;
+    if (this.last !== undefined && term < this.last.term) return;
     this.#endsInDamage = false;
-    this.#current = frame;
-    this.#first ??= { index, term };
-    this.#last = { index, term };
-    this.#entryCount++;
-    const lastTermRun = this.#termRuns.at(-1);
+    this.current = frame;
+    this.first ??= { index, term };
+    this.last = { index, term };
+    this.entryCount++;
+    const lastTermRun = this.termRuns.at(-1);
     if (lastTermRun?.term === term) lastTermRun.to = index;
-    else this.#termRuns.push({ term, from: index, to: index });
+    else this.termRuns.push({ term, from: index, to: index });
   }
 }

@@ -3,7 +3,8 @@ import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { toRaftError } from '../../lib/errors.ts';
 import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem } from '../../logfmt/damage.ts';
-import { decodeFrameUnchecked } from '../../logfmt/frame.ts';
+import type { FrameHeader } from '../../logfmt/frame.ts';
+import { decodeFrameHeader, decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
@@ -148,4 +149,9 @@ export async function readBytes(path: string, position: number, length: number):
     if (toRaftError(error).code === 'no-such-file') return EMPTY_BYTES;
     throw error;
   }
+}
+
+/** Reads the frame header at an offset of a segment. Returns undefined if the file is too short or missing. */
+export async function readFrameHeaderAt({ path }: SegmentFile, offset: number): Promise<FrameHeader | undefined> {
+  return decodeFrameHeader(await readBytes(path, offset, FRAME_HEADER_BYTES));
 }

@@ -1,9 +1,8 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import { FRAME_HEADER_BYTES, type Position } from '../../logfmt/frame.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { readFrameHeader } from './frame-header.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from './locate.ts';
-import { LogFile, type SegmentItem } from './log-file.ts';
+import { LogFile, readFrameHeaderAt, type SegmentItem } from './log-file.ts';
 import { type Continuity, isUnfinishedTail } from './read-log.ts';
 
 export type TailEvent =
@@ -63,11 +62,8 @@ export class NativeTailer implements LogTailer {
     await using file = await LogFile.open(path);
     const { bytes } = await file.readSizeAndMtime();
     let pendingProblems: Problem[] = [];
-    for await (const items of file.readItems({
-      segmentPosition,
-      startOffset: this.#nextOffset,
-      ...this.#continuity,
-    })) {
+    const scanOptions = { segmentPosition, startOffset: this.#nextOffset, ...this.#continuity };
+    for await (const items of file.readItems(scanOptions)) {
       for (const item of items) {
         if (item.type === 'problem') {
           if (isUnfinishedTail(item.problem)) return false;
@@ -142,6 +138,6 @@ export class NativeTailer implements LogTailer {
 
 /** Whether an entry is still in its file. By Log Matching (§5.3), it is enough to compare the index and term. */
 async function isStillInLog({ segment, offset, index, term }: YieldedEntry): Promise<boolean> {
-  const header = await readFrameHeader(segment, offset);
+  const header = await readFrameHeaderAt(segment, offset);
   return header?.index === index && header.term === term;
 }

@@ -2,7 +2,7 @@ import type { Problem } from '../../logfmt/damage.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
-import { type FileScanOptions, LogFile, type LogItem, type SegmentItem } from './log-file.ts';
+import { type FileScanOptions, LogFile, type SegmentItem } from './log-file.ts';
 
 /** The index that the next entry must have (`firstIndex`), and the term of the entry before it. */
 export type Continuity = Pick<FileScanOptions, 'firstIndex' | 'previousTerm'>;
@@ -37,9 +37,12 @@ export async function* readLog(
     const batches = file.readItems(scanOptions);
     let step = await batches.next();
     while (!step.done) {
-      for (const scannedItem of step.value) {
-        const item = escalateItemIfCommitted(scannedItem, requiredLastIndex);
-        if (options.writer !== 'running' || !isUnfinishedTailItem(item)) yield { segment, item };
+      for (const item of step.value) {
+        if (item.type === 'entry') yield { segment, item };
+        else {
+          const problem = escalateTornTail(item.problem, requiredLastIndex);
+          if (options.writer !== 'running' || !isUnfinishedTail(problem)) yield { segment, item: { ...item, problem } };
+        }
       }
       step = await batches.next();
     }
@@ -84,12 +87,4 @@ export function advanceContinuity(continuity: Continuity, result: ScanResult): C
 /** Whether a problem looks like an unfinished write. */
 export function isUnfinishedTail(problem: Problem): boolean {
   return !problem.fatal && (problem.kind === 'torn-tail' || problem.kind === 'zero-tail');
-}
-
-function escalateItemIfCommitted(item: LogItem, commitHint: bigint): LogItem {
-  return item.type === 'problem' ? { ...item, problem: escalateTornTail(item.problem, commitHint) } : item;
-}
-
-function isUnfinishedTailItem(item: LogItem): boolean {
-  return item.type === 'problem' && isUnfinishedTail(item.problem);
 }

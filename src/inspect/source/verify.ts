@@ -22,8 +22,8 @@ export interface VerifyReport {
   readonly bytes: number;
   /** The number of valid entries, including those after damage. */
   readonly entries: number;
-  readonly first: VerifyPosition | null;
-  readonly last: VerifyPosition | null;
+  readonly first: PositionJson | null;
+  readonly last: PositionJson | null;
   readonly problems: readonly VerifyProblem[];
   /** The number of problems omitted because of `PROBLEMS_KEPT_MAX`. */
   readonly problemsLeftOut: number;
@@ -31,7 +31,7 @@ export interface VerifyReport {
   readonly ok: boolean;
 }
 
-interface VerifyPosition {
+export interface PositionJson {
   readonly index: string;
   readonly term: string;
 }
@@ -71,15 +71,10 @@ export async function* verifyLog(
   for (const segment of location.segments) {
     const requiredLastIndex = await readRequiredLastIndex(location, segment);
     const scanOptions = buildScanOptions(location, segment, continuity);
-    const result = await scanUntilStable(segment, { scanOptions, writerStatus, hooks: { crcChecker, onBytes } });
+    const result = await scanUntilStable(segment, scanOptions, writerStatus, { crcChecker, onBytes });
     earlierSegmentsBytes += result.bytes;
-    const nameCheckedResult =
-      location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
-    yield buildVerifyReport(
-      segment,
-      applyCommitHintToResult(nameCheckedResult, scanOptions, requiredLastIndex),
-      writerStatus,
-    );
+    const nameChecked = location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
+    yield buildVerifyReport(segment, applyCommitHint(nameChecked, scanOptions, requiredLastIndex), writerStatus);
     continuity = advanceContinuity(continuity, result);
   }
 }
@@ -87,19 +82,16 @@ export async function* verifyLog(
 /** A fatal problem could be a node's unfinished write, so the scan is repeated while the file keeps changing. */
 async function scanUntilStable(
   segment: SegmentFile,
-  {
-    scanOptions,
-    writerStatus,
-    hooks,
-  }: { readonly scanOptions: FileScanOptions; readonly writerStatus: WriterStatus; readonly hooks: ScanHooks },
+  scanOptions: FileScanOptions,
+  writerStatus: WriterStatus,
+  hooks: ScanHooks,
 ): Promise<ScanResult> {
   await using file = await LogFile.open(segment.path);
   for (let rescans = 0; ; rescans++) {
     const statsBefore = await file.readSizeAndMtime();
     const result = await file.scanForDamage(scanOptions, hooks);
     if (writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
-    const statsAfter = await file.readSizeAndMtime();
-    if (statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs) return result;
+    if (!(await file.hasChangedSince(statsBefore))) return result;
   }
 }
 
@@ -123,7 +115,7 @@ function addSegmentNameProblem(
 }
 
 /** Makes it a fatal problem if committed entries are torn or missing at the end of the log. */
-function applyCommitHintToResult(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
+function applyCommitHint(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
   const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
   const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);
   const problems = missingEntriesProblem === undefined ? reclassified : [...reclassified, missingEntriesProblem];
@@ -144,7 +136,7 @@ function buildVerifyReport(segment: SegmentFile, result: ScanResult, writerStatu
   };
 }
 
-export function toPositionJson(position: Position | undefined): VerifyPosition | null {
+export function toPositionJson(position: Position | undefined): PositionJson | null {
   return position === undefined ? null : { index: position.index.toString(), term: position.term.toString() };
 }
 

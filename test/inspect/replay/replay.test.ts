@@ -34,7 +34,7 @@ async function stateAt(at?: bigint): Promise<Readonly<Record<string, string>>> {
   await using dir = await TempDir.make();
   const replay = new Replay();
   await collect(replayLog(await logIn(dir), replay, { at }));
-  return Object.fromEntries([...replay.listItems()].map(([key, { value, index }]) => [key, `${value}@${index}`]));
+  return Object.fromEntries(replay.listItems().map(({ key, value, index }) => [key, `${value}@${index}`]));
 }
 
 describe('the state after an entry', () => {

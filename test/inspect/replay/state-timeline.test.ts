@@ -67,7 +67,10 @@ const content: fc.Arbitrary<Content> = fc.oneof(
 async function replayed(location: LogLocation, at: bigint): Promise<string> {
   const replay = new Replay();
   await collect(replayLog(location, replay, { at }));
-  return [...replay.listItems()].map(([name, { value }]) => `${name}=${value}`).join(' ');
+  return replay
+    .listItems()
+    .map(({ key, value }) => `${key}=${value}`)
+    .join(' ');
 }
 
 describe('the state after any entry of a log', () => {

@@ -105,11 +105,6 @@ export class WhereVariables {
     return command !== null && 'key' in command ? command.key : '';
   }
 
-  /** The key's group, such as `/registry/pods/`, if the log format defines one. Not a `--where` variable. */
-  get keyGroup(): string | undefined {
-    return this.#change?.group;
-  }
-
   get value(): string {
     if (this.#change !== undefined) return this.#change.value;
     const command = this.#getFirstOperation();

@@ -1,6 +1,7 @@
 import type { ParseResult } from '@marcbachmann/cel-js';
 import { RaftError } from '../../../lib/errors.ts';
 import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
+import { isObjectOrArray } from '../../../lib/json.ts';
 import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.ts';
 
 /** The types of variables, as CEL names them. */
@@ -49,11 +50,8 @@ export class Expression<Values extends object> {
     const checkResult = parsed.check();
     if (!checkResult.valid) throw toUsageError(text, context, checkResult.error);
     if (checkResult.type !== 'bool') {
-      const fullRange = { start: 0, end: text.length };
-      throw createExpressionError(text, context, {
-        range: fullRange,
-        summary: `it has the type ${checkResult.type}, but must be true or false`,
-      });
+      const summary = `it has the type ${checkResult.type}, but must be true or false`;
+      throw createExpressionError(text, context, summary, { start: 0, end: text.length });
     }
     return new Expression(text, context, parsed);
   }
@@ -81,13 +79,14 @@ export class Expression<Values extends object> {
 function toUsageError(text: string, context: ExpressionContext, error: unknown): RaftError {
   const summary =
     error instanceof Error && 'summary' in error ? String(error.summary) : error instanceof Error ? error.message : '';
-  return createExpressionError(text, context, { range: findErrorRange(error), summary: toLowercaseClause(summary) });
+  return createExpressionError(text, context, toLowercaseClause(summary), findErrorRange(error));
 }
 
 function createExpressionError(
   text: string,
   { flag, variables, example }: ExpressionContext,
-  { range, summary }: { readonly range: TextRange | undefined; readonly summary: string },
+  summary: string,
+  range: TextRange | undefined,
 ): RaftError {
   const positionText = range === undefined ? '' : ` at character ${range.start + 1}`;
   return new RaftError('usage', `${flag} is not understood${positionText}: ${summary}.`, {
@@ -111,21 +110,11 @@ function renderErrorMarker(text: string, range: TextRange): readonly string[] {
 }
 
 function findErrorRange(error: unknown): TextRange | undefined {
-  if (typeof error !== 'object' || error === null) return undefined;
-  if ('range' in error && isTextRange(error.range)) return { start: error.range.start, end: error.range.end };
-  if ('node' in error && isTextRange(error.node)) return { start: error.node.start, end: error.node.end };
-  return undefined;
+  return isObjectOrArray(error) ? [error.range, error.node].find(isTextRange) : undefined;
 }
 
 function isTextRange(value: unknown): value is TextRange {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'start' in value &&
-    'end' in value &&
-    Number.isInteger(value.start) &&
-    Number.isInteger(value.end)
-  );
+  return isObjectOrArray(value) && Number.isInteger(value.start) && Number.isInteger(value.end);
 }
 
 /** Shortens an error message of the CEL library so that it can follow a colon in a sentence. */
