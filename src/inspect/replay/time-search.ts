@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 /**
  * Finds the index that a log had reached at a given time: the index just before the first entry with a later
  * timestamp. Entries carry the leader's clock; one without a timestamp inherits that of the preceding entry.
+ * Native logs and backups share this search. Foreign logs use `LogTimes`, because their times may be estimates.
  */
 export class TimeSearch {
   readonly timeMs: number;

@@ -59,16 +59,15 @@ export async function chooseRecoverySource(
     newestSavedState = pickNewerSavedState(newestSavedState, path, await findOrphanedSavedState(path));
   let bestServer: Candidate | undefined;
   for (const [logNumber, log] of logs.entries()) {
-    const verdict = foreignFormat === undefined ? undefined : await verify(log);
-    newestSavedState = pickNewerSavedState(newestSavedState, log.name, verdict?.restorable);
-    const candidate = verdict?.ok === false ? undefined : toCandidate(log, summary, logNumber);
+    const outcome = foreignFormat === undefined ? undefined : await verify(log);
+    newestSavedState = pickNewerSavedState(newestSavedState, log.name, outcome?.restorable);
+    const candidate = outcome?.ok === false ? undefined : toCandidate(log, summary, logNumber);
     if (candidate === undefined) {
       if (foreignFormat !== undefined) damagedServers.push(log.name);
     } else if (bestServer === undefined || isBetterCandidate(candidate, bestServer, recoveryProcedure))
       bestServer = candidate;
   }
-  // `through` is the last index that a saved state covers.
-  if (newestSavedState !== undefined && newestSavedState.through > (bestServer?.commitIndex ?? 0n))
+  if (newestSavedState !== undefined && newestSavedState.appliedIndex > (bestServer?.commitIndex ?? 0n))
     return {
       best: { log: newestSavedState.logName, command: newestSavedState.commands.join('\n'), isRestore: true },
       damagedServers,
@@ -86,7 +85,9 @@ function pickNewerSavedState(
   logName: string,
   candidate: RestorableState | undefined,
 ): NamedSavedState | undefined {
-  return candidate !== undefined && candidate.through > (current?.through ?? 0n) ? { logName, ...candidate } : current;
+  return candidate !== undefined && candidate.appliedIndex > (current?.appliedIndex ?? 0n)
+    ? { logName, ...candidate }
+    : current;
 }
 
 /** Finds a restorable state in a server's directory whose log is missing. */
@@ -103,7 +104,7 @@ function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: nu
   return { log, lastPosition, commitIndex: BigInt(committedThrough), hasNewestEntry: newest.includes(log.name) };
 }
 
-/** Runs the checks of `raft log verify` and returns only the verdict. */
+/** Runs the checks of `raft log verify` and returns only the overall result. */
 export async function verifyNamedLog(
   { location, writer }: NamedLog,
   onProgress: OnProgress = () => {},

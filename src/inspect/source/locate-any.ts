@@ -20,7 +20,7 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
     if (location !== undefined) return location;
   }
   // An empty log file counts as a missing log. The server's data directory is `../..` from the file.
-  if (FOREIGN_FORMATS.some(({ file }) => file === basename(path)) && (await readFileSize(path)) === 0)
+  if (FOREIGN_FORMATS.some(({ fileName }) => fileName === basename(path)) && (await readFileSize(path)) === 0)
     await throwIfServerLacksLog(join(path, '../..'));
   return await locateLog(path).catch(async (error: unknown) => {
     await throwIfServerLacksLog(path);
@@ -40,11 +40,11 @@ async function throwIfServerLacksLog(path: string): Promise<void> {
 }
 
 async function locateSingleFileLog(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
-  for (const relativePath of format.logDirectories) {
+  for (const relativePath of format.logPaths) {
     const file = join(path, relativePath);
     const head = await readFileHead(file);
     // A non-empty file with the name of a log is accepted even if its start is damaged.
-    const hasLogName = head.length > 0 && basename(file) === format.file;
+    const hasLogName = head.length > 0 && basename(file) === format.fileName;
     if (!format.matchesFileHeader(head) && !hasLogName) continue;
     const segment = { path: file, name: basename(file), firstIndex: undefined, format };
     return { kind: 'file', path, segments: [segment], end: 'last' };
@@ -67,10 +67,10 @@ async function locateSegmentedLog(
       .filter((name) => layout.parseFirstIndex(name) !== undefined)
       .sort()
       .map((name) => toSegment(join(directory, name)));
-  for (const relativePath of format.logDirectories) {
+  for (const relativePath of format.logPaths) {
     const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
     if (first === undefined) continue;
-    const snapshots = await listDirectory(join(path, relativePath, layout.snapshots)).catch(() => []);
+    const snapshots = await listDirectory(join(path, relativePath, layout.snapshotDirectory)).catch(() => []);
     const snapshotIndex = snapshots.map((name) => layout.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }

@@ -1,7 +1,6 @@
 import { sum } from '../../lib/math.ts';
 import type { LogLocation } from './locate.ts';
-import type { SegmentItem } from './log-file.ts';
-import { LogFile } from './log-file.ts';
+import { LogFile, type SegmentItem } from './log-file.ts';
 
 export type OnProgress = (doneBytes: number, totalBytes: number) => void;
 

@@ -68,7 +68,7 @@ export interface ForeignEffect {
 /** An estimate of when an entry was written. */
 export interface TimeHint {
   readonly timeMs: number;
-  // `exact`: when the leader received the request. `about`: when the client sent it. `after`: a lower bound.
+  /** `exact`: when the leader received the request. `about`: when the client sent it. `after`: a lower bound. */
   readonly precision: 'exact' | 'about' | 'after';
 }
 

@@ -61,12 +61,12 @@ export interface LogFileLayout {
   /** Returns the index of the first entry that a file was created for, or undefined if `name` is not a log file's name. */
   parseFirstIndex(name: string): bigint | undefined;
   /** The snapshot directory, relative to the log directory. */
-  readonly snapshots: string;
+  readonly snapshotDirectory: string;
   /** Returns the index of the last entry in a snapshot, or undefined if `name` is not a snapshot's name. */
   parseSnapshotIndex(name: string): bigint | undefined;
   decodeMembers(snapshot: Uint8Array): readonly ForeignMember[];
   /** Whether the server would accept this snapshot file. Not defined for formats whose snapshots are directories. */
-  isSnapshot?(bytes: Uint8Array): boolean;
+  isValidSnapshot?(bytes: Uint8Array): boolean;
 }
 
 /** Read access to a server's files. Paths are relative to the log directory. */
@@ -85,7 +85,7 @@ export interface CheckedLog {
   /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
   /** Whether all files of the log were read. False if only one of several was. */
-  readonly isComplete: boolean;
+  readonly hasAllFiles: boolean;
   readonly facts: readonly ForeignFact[];
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
@@ -108,7 +108,7 @@ export interface StateReport {
 /** An intact database from which a new cluster can be bootstrapped, whatever is wrong with the log. */
 export interface RestorableState {
   /** The index of the last entry applied to the database. */
-  readonly through: bigint;
+  readonly appliedIndex: bigint;
   /** The shell commands and comments that restore it, one per line. */
   readonly commands: readonly string[];
 }
@@ -181,13 +181,13 @@ export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
-  readonly isUsedBySeveralProducts: boolean;
+  readonly isUsedBySeveralPrograms: boolean;
   /** Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths. */
-  readonly logDirectories: readonly string[];
+  readonly logPaths: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
   matchesFileHeader(bytes: Uint8Array): boolean;
   /** The name of a single-file log. In a data directory, such a file counts as a log whatever its content. */
-  readonly file?: string;
+  readonly fileName?: string;
   /** The layout of a log with several files; undefined if the log is a single file. */
   readonly layout?: LogFileLayout;
   /** Whether the files only grow, so that overwritten entries remain in them. */
@@ -196,9 +196,7 @@ export interface ForeignFormat {
   createClock?(): ForeignClock;
   /** Whether the log records its cluster ID and its commit index. If so, its last file contains both. */
   readonly recordsClusterId: boolean;
-  /**
-   * Whether each server writes its own entry 1 (the initial configuration), which then differs between healthy logs.
-   */
+  /** Whether each server writes its own entry 1 (the initial configuration), which then differs between healthy logs. */
   readonly hasPerServerFirstEntry: boolean;
   createReader(visitor: ForeignLogVisitor): ForeignReader;
   /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
@@ -214,7 +212,7 @@ export interface ForeignFormat {
   createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
-  readonly state: { readonly path: string; readonly format: StateFormat };
+  readonly database: { readonly path: string; readonly format: StateFormat };
   /** Lists the saved states from which a replay can start, newest first. */
   listSavedStates(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
   /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */

@@ -16,9 +16,9 @@ export async function measureLogAndDatabase(
 ): Promise<DiskUsageReport | undefined> {
   const { path, format } = location.segments[0];
   if (format === undefined) return undefined;
-  const file = join(dirname(path), format.state.path);
+  const file = join(dirname(path), format.database.path);
   // Ignore errors: log statistics do not need the database.
-  const usage = await measureFile(file, format.state.format, onProgress).catch(() => undefined);
+  const usage = await measureFile(file, format.database.format, onProgress).catch(() => undefined);
   return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
 }
 

@@ -38,8 +38,8 @@ export class ForeignSource implements LogSource {
   }
 
   async identifyOrigin(): Promise<LogOrigin> {
-    const { library, isUsedBySeveralProducts } = this.#format;
-    return { library, program: isUsedBySeveralProducts ? await this.#detectProgram() : undefined };
+    const { library, isUsedBySeveralPrograms } = this.#format;
+    return { library, program: isUsedBySeveralPrograms ? await this.#detectProgram() : undefined };
   }
 
   async *read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
@@ -58,7 +58,7 @@ export class ForeignSource implements LogSource {
     const scanResult = yield* verifyForeignLog(this.#location, options);
     // A format without a `layout` keeps its entire log in one file.
     const hasAllFiles = this.#format.layout === undefined || this.#location.kind === 'directory';
-    const checkedLog = { ...scanResult, isComplete: hasAllFiles, readMembers: () => this.#readMembers() };
+    const checkedLog = { ...scanResult, hasAllFiles, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
     const files = createServerFiles(directory);
     const { stateReports, failure, advice, restorable } = await this.#format.diagnoseStartup(checkedLog, files);
@@ -134,7 +134,7 @@ export class ForeignSource implements LogSource {
   async #readSnapshotMembers(): Promise<readonly ForeignMember[]> {
     const { layout } = this.#format;
     if (layout === undefined) return [];
-    const directory = join(dirname(this.#location.segments[0].path), layout.snapshots);
+    const directory = join(dirname(this.#location.segments[0].path), layout.snapshotDirectory);
     const files = await readdir(directory).catch(() => []);
     const newest = files
       .filter((name) => layout.parseSnapshotIndex(name) !== undefined)
@@ -149,7 +149,7 @@ export class ForeignSource implements LogSource {
 export async function* verifyForeignLog(
   location: LogLocation,
   { onProgress }: VerifyOptions = {},
-): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isComplete'>> {
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'hasAllFiles'>> {
   const totalBytes = await readLogSize(location);
   let reportBuilder = new SegmentReportBuilder();
   const scan = new ForeignScan(location, {
@@ -172,7 +172,6 @@ export async function* verifyForeignLog(
     first ??= reportBuilder.first;
     last = reportBuilder.last ?? last;
   }
-  // `facts` are name-value pairs about the log, such as its cluster id.
   const { facts, committedThrough } = scan.reader;
   return { ok, facts, committedThrough, first, last };
 }

@@ -62,10 +62,10 @@ export async function checkStateFile(
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
 async function checkSnapshotFile(path: string): Promise<StateFileCheck | undefined> {
-  const format = FOREIGN_FORMATS.find(({ layout }) => layout?.isSnapshot !== undefined);
+  const format = FOREIGN_FORMATS.find(({ layout }) => layout?.isValidSnapshot !== undefined);
   const index = format?.layout?.parseSnapshotIndex(basename(path));
   if (format === undefined || index === undefined) return undefined;
-  const ok = format.layout?.isSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
+  const ok = format.layout?.isValidSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
   const facts = [{ name: 'index', value: String(index) }];
   const problems = ok ? [] : [`${format.system} does not accept it, and uses an older one`];
   return { report: { file: path, ok, facts, problems }, system: format.system, advice: [] };

@@ -123,7 +123,7 @@ export function buildRestorableState(
 ): RestorableState | undefined {
   if (database?.ok !== true || database.consistentIndex === 0) return undefined;
   const [, ...commands] = suggestDatabaseRestore(args, database);
-  return { through: BigInt(database.consistentIndex), commands: commands.map((line) => line.slice(2)) };
+  return { appliedIndex: BigInt(database.consistentIndex), commands: commands.map((line) => line.slice(2)) };
 }
 
 /** Returns the steps that restore an intact database file, if it lacks the trailing SHA-256 of a backup. */

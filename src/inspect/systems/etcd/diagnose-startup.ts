@@ -22,8 +22,8 @@ const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
-  // `isComplete`: the entire log was checked. For a single WAL file, the member's other files do not matter.
-  const memberFiles = log.isComplete ? await readMemberFiles(files) : undefined;
+  // For a single WAL file, the member's other files do not matter.
+  const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   const failure =

@@ -53,15 +53,15 @@ const FORCE_NEW_CLUSTER_RECOVERY: QuorumLossRecovery = {
 export const ETCD_LOG_FORMAT: ForeignFormat = {
   system: 'etcd',
   library: 'etcd',
-  isUsedBySeveralProducts: false,
-  logDirectories: ['.', 'member/wal', 'wal'],
+  isUsedBySeveralPrograms: false,
+  logPaths: ['.', 'member/wal', 'wal'],
   matchesFileHeader: isWalFile,
   layout: {
     parseFirstIndex: (name) => parseIndexFromName(name, WAL_NAME_PATTERN),
-    snapshots: '../snap',
+    snapshotDirectory: '../snap',
     parseSnapshotIndex: (name) => parseIndexFromName(name, SNAP_NAME_PATTERN),
     decodeMembers: decodeSnapshotMembers,
-    isSnapshot: (bytes) => decodeSnapshotPosition(bytes) !== undefined,
+    isValidSnapshot: (bytes) => decodeSnapshotPosition(bytes) !== undefined,
   },
   canIndexesRepeat: true,
   createClock: () => new EtcdClock(),
@@ -78,7 +78,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   maskSecrets: maskEtcdSecrets,
   createWritesExtractor: createEtcdWritesExtractor,
   createReplay: EtcdEffectReplay.create,
-  state: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
+  database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   listSavedStates: (files) => [
     { read: (isRequested) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(isRequested)) },
   ],

@@ -31,8 +31,7 @@ export async function diagnoseHashicorpStartup(
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
-  // `isComplete` is false if only one file of the log was checked.
-  if (!log.isComplete && log.ok) return { stateReports: new Map(), advice: [] };
+  if (!log.hasAllFiles && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
   const program = findProgramInLog(log) ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
@@ -42,7 +41,7 @@ export async function diagnoseHashicorpStartup(
       : await checkSnapshots(raftDirectory, files);
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
-  const failureBesidesDamage = log.isComplete
+  const failureBesidesDamage = log.hasAllFiles
     ? (store.failure ??
       (program === 'Vault' ? findMissingVaultState(log, files, state) : undefined) ??
       findStateFailure(log, state, isOutsideDataDirectory) ??

@@ -20,7 +20,7 @@ import { RaftWalReader, readLastWalIndex } from './wal/wal-reader.ts';
 /** What the two log stores of hashicorp/raft have in common. */
 const COMMON_FORMAT = {
   library: 'hashicorp/raft',
-  isUsedBySeveralProducts: true,
+  isUsedBySeveralPrograms: true,
   recordsClusterId: false,
   hasPerServerFirstEntry: true,
   maskSecrets: maskHashicorpSecrets,
@@ -36,8 +36,8 @@ const COMMON_FORMAT = {
 export const RAFT_BOLTDB: ForeignFormat = {
   ...COMMON_FORMAT,
   system: 'raft-boltdb',
-  logDirectories: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
-  file: 'raft.db',
+  logPaths: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
+  fileName: 'raft.db',
   matchesFileHeader: isBoltFile,
   canIndexesRepeat: false,
   createReader: (visitor) => new BoltReader(visitor),
@@ -47,7 +47,7 @@ export const RAFT_BOLTDB: ForeignFormat = {
     return { storedEntry: decodeBoltEntry(bytes.subarray(0, recordBytes)), recordBytes };
   }),
   listSavedStates: async (files) => await listSavedStates('.', files),
-  state: { path: '../vault.db', format: VAULT_STATE },
+  database: { path: '../vault.db', format: VAULT_STATE },
   diagnoseStartup: (log, files) =>
     diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
@@ -59,11 +59,11 @@ export const RAFT_BOLTDB: ForeignFormat = {
 export const RAFT_WAL: ForeignFormat = {
   ...COMMON_FORMAT,
   system: 'raft-wal',
-  logDirectories: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
+  logPaths: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
   matchesFileHeader: isRaftWalSegment,
   layout: {
     parseFirstIndex: (name) => parseWalSegmentName(name)?.firstIndex,
-    snapshots: '../snapshots',
+    snapshotDirectory: '../snapshots',
     parseSnapshotIndex,
     decodeMembers: () => [],
   },
@@ -75,7 +75,7 @@ export const RAFT_WAL: ForeignFormat = {
     return { storedEntry: frame && decodeRaftWalEntry(frame.data), recordBytes: frame?.frameBytes ?? 0 };
   }),
   listSavedStates: async (files) => await listSavedStates('..', files),
-  state: { path: '../../vault.db', format: VAULT_STATE },
+  database: { path: '../../vault.db', format: VAULT_STATE },
   diagnoseStartup: async (log, files) =>
     await diagnoseHashicorpStartup(log, files, {
       raftDirectory: '..',

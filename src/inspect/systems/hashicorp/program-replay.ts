@@ -23,12 +23,12 @@ export class HashicorpReplay implements ForeignReplay {
     const data = payload?.completeCommand === undefined ? entry.command : payload.completeCommand;
     const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
     const effect =
-      request === undefined ? this.keyReplay.apply(entry) : this.startConsulReplay().apply(request, entry.index);
+      request === undefined ? this.keyReplay.apply(entry) : this.ensureConsulReplay().apply(request, entry.index);
     const timeMs = payload?.timeMs;
     return timeMs === undefined ? effect : { ...effect, time: { timeMs, precision: 'exact' } };
   }
 
-  startConsulReplay(): ConsulReplay {
+  ensureConsulReplay(): ConsulReplay {
     this.consulReplay ??= new ConsulReplay(this.#options);
     return this.consulReplay;
   }

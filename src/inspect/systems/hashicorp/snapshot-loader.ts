@@ -68,7 +68,7 @@ export class SnapshotLoader {
     if (header === undefined) return measureMsgpack(bytes);
     this.#decodeRow = (rest) => this.#decodeMsgpackRow(rest);
     // Only Consul's header has `LastIndex`. Nomad's is empty.
-    if (isMsgpackMap(header.value) && header.value.has('LastIndex')) this.#replay.startConsulReplay();
+    if (isMsgpackMap(header.value) && header.value.has('LastIndex')) this.#replay.ensureConsulReplay();
     return { length: header.length, apply: () => {} };
   }
 

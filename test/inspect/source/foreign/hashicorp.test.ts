@@ -267,7 +267,7 @@ describe('whether a server would start', () => {
       ];
       const log = {
         ok: true,
-        isComplete: true,
+        hasAllFiles: true,
         facts,
         committedThrough: 0n,
         first: position,

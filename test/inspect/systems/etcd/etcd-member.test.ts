@@ -10,7 +10,7 @@ const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/memb
 
 const LOG: CheckedLog = {
   ok: true,
-  isComplete: true,
+  hasAllFiles: true,
   facts: [],
   committedThrough: 61n,
   first: { index: 1n, term: 1n },

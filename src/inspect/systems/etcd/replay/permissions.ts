@@ -151,7 +151,7 @@ export class AuthStore {
         // etcd replaces only the first permission with this key, and only if the range matches, so duplicates remain.
         const firstAtOrAfterKey = permissions.find((each) => each.key >= key);
         const otherPermissions = permissions.filter(
-          (each) => each !== firstAtOrAfterKey || excludeRange(permission)(each),
+          (each) => each !== firstAtOrAfterKey || !isSameRange(each, permission),
         );
         this.#permissionsByRole.set(
           userOrRoleName,
@@ -161,7 +161,7 @@ export class AuthStore {
       }
       case 1204: {
         const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
-        const otherPermissions = permissions?.filter(excludeRange(revoked)) ?? [];
+        const otherPermissions = permissions?.filter((each) => !isSameRange(each, revoked)) ?? [];
         if (permissions === undefined || otherPermissions.length === permissions.length) return false;
         this.#permissionsByRole.set(userOrRoleName, otherPermissions);
         return true;
@@ -178,9 +178,8 @@ function decodePermission(message: ProtoMessage): Permission {
   return { key: toBinaryKey(message.getBytes(2)), end: toBinaryKey(message.getBytes(3)), access };
 }
 
-/** Returns a filter that drops the permissions with exactly this range. */
-function excludeRange({ key, end }: KeyRange): (permission: Permission) => boolean {
-  return (permission) => permission.key !== key || permission.end !== end;
+function isSameRange(a: KeyRange, b: KeyRange): boolean {
+  return a.key === b.key && a.end === b.end;
 }
 
 function toWriteAccess(key: BinaryKey): RequiredAccess {

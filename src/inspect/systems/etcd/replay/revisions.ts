@@ -18,7 +18,7 @@ export class RevisionCounter {
   liveKeyCount = 0;
   readonly #compactedRevision: number;
 
-  // Takes the revisions of the last finished and the last scheduled compaction.
+  /** Takes the revisions of the last finished and the last scheduled compaction. */
   constructor({ compacted, scheduled }: { readonly compacted: number; readonly scheduled: number }) {
     this.#compactedRevision = compacted;
     this.lastRevision = Math.max(1, compacted, scheduled);

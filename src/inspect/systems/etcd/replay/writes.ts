@@ -15,7 +15,7 @@ export function createEtcdWritesExtractor(members: readonly ForeignMember[]): Wr
   const origins = new RequestOrigins();
   for (const member of members) origins.addMember(member);
   return (entry) => {
-    const request = new PartialRequest(entry.command);
+    const request = new WriteRequestReader(entry.command);
     if (!request.isWrite) return extractFromOtherEntry(entry, origins);
     const { changes, firstPutValue } = request;
     const client =
@@ -49,7 +49,7 @@ const DELETE_FIELD = 3;
 const TRANSACTION_FIELD = 4;
 
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
-class PartialRequest {
+class WriteRequestReader {
   readonly changes: KeyWrite[] = [];
   firstPutValue: Uint8Array | undefined;
   user = '';

@@ -57,6 +57,7 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
   return undefined;
 }
 
+/** Returns undefined if the list is damaged. */
 function parseSegmentList(json: Uint8Array | undefined): readonly CatalogSegment[] | undefined {
   if (json === undefined) return [];
   const { Segments: segments } = Object(tryParseJson(tryDecodeUtf8(json)));
