@@ -1,6 +1,6 @@
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
-import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
+import { countFlag, integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
@@ -30,26 +30,14 @@ latency of a request includes its wait for a free connection. To measure a leade
   ];
 
   static override flags = {
-    connections: integerFlag({
+    connections: countFlag({
       char: 'c',
       description: `Number of concurrent requests. Default: ${DEFAULT_CONNECTIONS}.`,
-      helpValue: 'N',
-      min: 1,
       max: 1_000,
     }),
     duration: secondsFlag({ char: 'd', description: `Default: ${DEFAULT_DURATION_MS / 1000}.` }),
-    keys: integerFlag({
-      description: `Number of keys. Default: ${DEFAULT_KEY_COUNT}.`,
-      helpValue: 'N',
-      min: 1,
-      max: 1e9,
-    }),
-    rate: integerFlag({
-      description: 'Requests per second. Default: as many as possible.',
-      helpValue: 'N',
-      min: 1,
-      max: 1e6,
-    }),
+    keys: countFlag({ description: `Number of keys. Default: ${DEFAULT_KEY_COUNT}.`, max: 1e9 }),
+    rate: countFlag({ description: 'Requests per second. Default: as many as possible.', max: 1e6 }),
     reads: integerFlag({
       description: 'Percentage of linearizable reads. Default: 0.',
       helpValue: 'PERCENT',

@@ -1,9 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
-import { ignoredOnceFlag } from '../cli/flags/deprecated-flags.ts';
-import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
+import { optionalArgument } from '../cli/flags/arguments.ts';
+import { writeFlags } from '../cli/flags/flags.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
@@ -34,14 +33,8 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
   ];
 
   static override args = {
-    text: Args.string({
-      description: 'The command, or - to read one per line from standard input.',
-      ignoreStdin: true,
-    }),
-    input: Args.string({
-      description: 'For a machine from defineMachine: the input of the command TEXT, as JSON.',
-      ignoreStdin: true,
-    }),
+    text: optionalArgument('The command, or - to read one per line from standard input.'),
+    input: optionalArgument('For a machine from defineMachine: the input of the command TEXT, as JSON.'),
   };
 
   static override flags = {
@@ -49,9 +42,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       description: 'Read the command from this file, or with - from all of standard input.',
       helpValue: 'FILE',
     }),
-    ...ignoredOnceFlag,
-    ...serverFlags,
-    ...timeoutFlags,
+    ...writeFlags,
   };
 
   async run(): Promise<void> {

@@ -1,9 +1,9 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
-import { integerFlag, leaseTtlFlag, longDurationFlag, serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
+import { optionalArgument } from '../cli/flags/arguments.ts';
+import { countFlag, leaseTtlFlag, longDurationFlag, requestFlags } from '../cli/flags/flags.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
 import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';
@@ -39,19 +39,12 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   static override strict = false;
 
-  static override args = {
-    name: Args.string({ description: 'The name of the lock. With --list, the beginning of names.', ignoreStdin: true }),
-  };
+  static override args = { name: optionalArgument('The name of the lock. With --list, the beginning of names.') };
 
   static override flags = {
     try: Flags.boolean({ description: 'Do not wait if others hold the lock.', exclusive: ['wait'] }),
     wait: longDurationFlag({ description: 'Wait at most this long. Default: for ever.' }),
-    slots: integerFlag({
-      min: 1,
-      max: LOCK_SLOTS_MAX,
-      description: 'Allow this many holders at once. Default: 1.',
-      helpValue: 'N',
-    }),
+    slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
     ttl: leaseTtlFlag({
       description: `The lock is free this long after its holder has died. Default: ${LEASE_TTL_MS / 1_000}s.`,
     }),
@@ -60,8 +53,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       description: 'Show who holds which lock, and since when.',
       exclusive: ['try', 'wait', 'slots', 'ttl', 'owner'],
     }),
-    ...serverFlags,
-    ...timeoutFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

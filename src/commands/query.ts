@@ -1,8 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
+import { optionalArgument, requiredArgument } from '../cli/flags/arguments.ts';
+import { requestFlags } from '../cli/flags/flags.ts';
 import { formatResponse, throwIfRejected, toResponseJson } from '../cli/kv/machine-response.ts';
 import { createUsageError } from '../lib/errors.ts';
 
@@ -19,14 +19,13 @@ the query and its input; the result is printed as JSON. Other machines get the t
   ];
 
   static override args = {
-    text: Args.string({ description: 'The query, or its name.', required: true, ignoreStdin: true }),
-    input: Args.string({ description: 'The input of the query, as JSON.', ignoreStdin: true }),
+    text: requiredArgument('The query, or its name.'),
+    input: optionalArgument('The input of the query, as JSON.'),
   };
 
   static override flags = {
     stale: Flags.boolean({ description: 'Read from any node. The response may be outdated.' }),
-    ...serverFlags,
-    ...timeoutFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
-import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
+import { countFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { parseRange } from '../cli/flags/parse-values.ts';
 import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
@@ -49,21 +49,17 @@ shows the shortest list of faults that was found, and the command that reproduce
       helpValue: 'SEED[..SEED]',
       default: '1..20',
     }),
-    nodes: integerFlag({
+    nodes: countFlag({
       description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${DEFAULT_NODES}.`,
-      helpValue: 'N',
-      min: 1,
       max: 7,
     }),
     duration: secondsFlag({
       char: 'd',
       description: `Simulated time with faults. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
     }),
-    jobs: integerFlag({
+    jobs: countFlag({
       char: 'j',
       description: 'Seeds to run in parallel. Default: the number of processors.',
-      helpValue: 'N',
-      min: 1,
       max: 256,
     }),
     faults: Flags.string({

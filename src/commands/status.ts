@@ -1,8 +1,8 @@
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { renderNetworkFaults } from '../cli/cluster/cluster-rows.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
+import { optionalArgument } from '../cli/flags/arguments.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { createUsageError, getExitCode } from '../lib/errors.ts';
@@ -34,9 +34,7 @@ If all members are down, give their data directories, or copies of them: it says
 
   static override strict = false;
 
-  static override args = {
-    directories: Args.string({ description: 'Data directories of members that are all down.', ignoreStdin: true }),
-  };
+  static override args = { directories: optionalArgument('Data directories of members that are all down.') };
 
   static override flags = { ...serverFlags, ...etcdFlags };
 

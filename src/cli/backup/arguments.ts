@@ -1,22 +1,15 @@
 // Arguments and flag parsers of the `raft backup` commands.
 
 import { existsSync } from 'node:fs';
-import * as Args from '@oclif/core/args';
 import { parseNodeUrls } from '../../client/addresses.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { getTlsFilesFromEnv, type ServerFlags } from '../cluster/cluster-flags.ts';
+import { requiredArgument } from '../flags/arguments.ts';
 import { parseDurationMs } from '../flags/duration.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 
-export const backupArgument = {
-  backup: Args.string({
-    description: 'The directory of the backup.',
-    required: true,
-    ignoreStdin: true,
-    parse: async (text) => parseDirectory(text),
-  }),
-};
+export const backupArgument = { backup: requiredArgument('The directory of the backup.', parseDirectory) };
 
 const RETENTION_MS_MIN = 1_000;
 

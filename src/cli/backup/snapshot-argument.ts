@@ -1,7 +1,6 @@
 // Loads the state that a command's FILE argument names: a snapshot, or a backup at a point in time.
 
 import { stat } from 'node:fs/promises';
-import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
@@ -9,6 +8,7 @@ import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { requiredArgument } from '../flags/arguments.ts';
 import { integerFlag } from '../flags/flags.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
@@ -18,11 +18,7 @@ import { streamStandardInput } from '../io/standard-input.ts';
 import { createIndexOrTimeFlag } from '../log/selection-flags.ts';
 
 export const snapshotArgument = {
-  file: Args.string({
-    description: 'A file from raft snapshot save, a directory from raft backup, or - for standard input.',
-    required: true,
-    ignoreStdin: true,
-  }),
+  file: requiredArgument('A file from raft snapshot save, a directory from raft backup, or - for standard input.'),
 };
 
 export const pointInTimeFlags = {

@@ -9,10 +9,16 @@ import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { getTlsFilesFromEnv } from '../cluster/cluster-flags.ts';
 import { parseLongDurationMs, parseShortDurationMs } from './duration.ts';
-import { parseDirectory, parseTlsFiles, parseWholeNumber } from './parse-values.ts';
+import { type Limits, parseDirectory, parseTlsFiles, parseWholeNumber } from './parse-values.ts';
 
-export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
+export const integerFlag = Flags.custom<number, Limits>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),
+});
+
+/** A whole number from 1 up to `max`. */
+export const countFlag = Flags.custom<number, { readonly max?: number }>({
+  helpValue: 'N',
+  parse: async (text, _context, { max = Number.MAX_SAFE_INTEGER }) => parseWholeNumber(text, { min: 1, max }),
 });
 
 /** Size prefixes in ascending order. `k` and `KiB` mean 1024, as in `head` and `dd`, and `KB` means 1000. */
@@ -22,7 +28,7 @@ const SIZE_PREFIXES = ['k', 'm', 'g'];
 const SIZE_PATTERN = /^(\d+|\d{1,3}(?:[,_]\d{3})+)(?:\.(\d+))? ?(?:([kmg])(i?b?)|b|bytes?)?$/i;
 
 /** A size, parsed to bytes. */
-export const sizeFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
+export const sizeFlag = Flags.custom<number, Limits>({
   helpValue: 'SIZE',
   parse: async (text, _context, { min, max }) => parseSize(text, { min, max }),
 });
@@ -85,8 +91,14 @@ export const serverFlags = {
   tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
 };
 
+/** The flags of a command that sends requests to a cluster. */
+export const requestFlags = { ...serverFlags, ...timeoutFlags };
+
+/** `--once` has no effect, because every write is applied at most once. Older scripts may still pass it. */
+export const writeFlags = { once: Flags.boolean({ hidden: true }), ...requestFlags };
+
 /** Parses a size to bytes. `16384`, `16KiB` and `16k` are equal, and `16KB` is 16000. */
-export function parseSize(text: string, { min, max }: { readonly min: number; readonly max: number }): number {
+export function parseSize(text: string, { min, max }: Limits): number {
   const trimmed = text.trim();
   rejectAmbiguousSize(trimmed);
   const [, integerPart, fraction = '', unitPrefix, unitSuffix = ''] = SIZE_PATTERN.exec(trimmed) ?? [];

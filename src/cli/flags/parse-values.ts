@@ -7,7 +7,10 @@ import { createInvalidValueError, createUsageError } from '../../lib/errors.ts';
 /** The file name that stands for standard input when reading, and for standard output when writing. */
 export const STDIO_PATH = '-';
 
-export function parseWholeNumber(text: string, { min, max }: { readonly min: number; readonly max: number }): number {
+/** Inclusive limits of a number. */
+export type Limits = { readonly min: number; readonly max: number };
+
+export function parseWholeNumber(text: string, { min, max }: Limits): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
   throw createInvalidValueError(`a whole number from ${min} to ${max}`, text);
@@ -52,10 +55,7 @@ export function rejectInvalidUtf8(argv: readonly string[]): void {
 }
 
 /** Parses `N` or `FIRST..LAST` to an inclusive range. */
-export function parseRange(
-  text: string,
-  limits: { readonly min: number; readonly max: number },
-): readonly [number, number] {
+export function parseRange(text: string, limits: Limits): readonly [number, number] {
   const [first = '', last = first, ...extraParts] = text.split('..');
   const range = [parseWholeNumber(first, limits), parseWholeNumber(last, limits)] as const;
   if (extraParts.length === 0 && range[0] <= range[1]) return range;

@@ -1,4 +1,3 @@
-import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
@@ -10,10 +9,11 @@ import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
+import { requiredArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
 
-export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
+export const keyArgument = requiredArgument('The key.');
 
 /** Sends a key-value command. Throws `machine-error` if the state machine refuses it. */
 export async function sendKvCommand<Command extends KvRequest>(

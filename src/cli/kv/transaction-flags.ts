@@ -11,38 +11,29 @@ import type { Condition, Transaction, Write } from '../../raft/model/transaction
 import { parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
 
-const REPEATABLE_FLAG_OPTIONS = { multiple: true, multipleNonGreedy: true } as const;
-
-function createConditionFlag(helpValue: string, description: string, parse: (text: string) => Condition) {
-  return Flags.custom<Condition>({ parse: async (text) => parse(text) })({
-    helpValue,
-    description,
-    ...REPEATABLE_FLAG_OPTIONS,
-  });
-}
-
-function createWriteFlag(helpValue: string, description: string, parse: (text: string) => Write) {
-  return Flags.custom<Write>({ parse: async (text) => parse(text) })({
-    helpValue,
-    description,
-    ...REPEATABLE_FLAG_OPTIONS,
-  });
+function createRepeatableFlag<T extends Condition | Write>(
+  helpValue: string,
+  description: string,
+  parse: (text: string) => T,
+) {
+  const flag = Flags.custom<T>({ multiple: true, multipleNonGreedy: true, parse: async (text) => parse(text) });
+  return flag({ helpValue, description });
 }
 
 export const transactionFlags = {
-  if: createConditionFlag('KEY=VALUE', 'The key must have this value.', parseKeyValue),
-  'if-index': createConditionFlag('KEY=INDEX', 'The key must have been last written at this index.', (text) => {
+  if: createRepeatableFlag('KEY=VALUE', 'The key must have this value.', parseKeyValue),
+  'if-index': createRepeatableFlag('KEY=INDEX', 'The key must have been last written at this index.', (text) => {
     const [key, index] = parseNameAndNumber(text);
     return { key, index };
   }),
-  'if-exists': createConditionFlag('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
-  'if-absent': createConditionFlag('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
-  'if-lock': createConditionFlag('NAME=TOKEN', 'The lock must still be held with this fencing token.', (text) => {
+  'if-exists': createRepeatableFlag('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
+  'if-absent': createRepeatableFlag('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
+  'if-lock': createRepeatableFlag('NAME=TOKEN', 'The lock must still be held with this fencing token.', (text) => {
     const [lock, token] = parseNameAndNumber(text);
     return { lock, token };
   }),
-  put: createWriteFlag('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...parseKeyValue(text) })),
-  delete: createWriteFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
+  put: createRepeatableFlag('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...parseKeyValue(text) })),
+  delete: createRepeatableFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
 };
 
 export function parseTransactionInput(bytes: Uint8Array): Transaction {

@@ -2,7 +2,6 @@
 
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import * as Args from '@oclif/core/args';
 import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
@@ -14,19 +13,19 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
+import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../io/binary-streams.ts';
 
 const LOG_DESCRIPTION =
   'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
 
-export const logArgument = { log: Args.string({ description: LOG_DESCRIPTION, required: true, ignoreStdin: true }) };
+export const logArgument = { log: requiredArgument(LOG_DESCRIPTION) };
 
 export const optionalLogArgument = {
-  log: Args.string({
-    description: `${LOG_DESCRIPTION} Default: the one with the most committed entries in the cluster directory.`,
-    ignoreStdin: true,
-  }),
+  log: optionalArgument(
+    `${LOG_DESCRIPTION} Default: the one with the most committed entries in the cluster directory.`,
+  ),
 };
 
 export interface ResolvedLog {

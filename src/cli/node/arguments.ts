@@ -1,20 +1,13 @@
-import * as Args from '@oclif/core/args';
+import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
 
 /** One or more nodes. The command must turn off oclif's `strict` to accept several. */
 export const requiredNodesArgument = {
-  node: Args.string({
-    description: 'The name, id or address of a node. You can give several.',
-    required: true,
-    ignoreStdin: true,
-  }),
+  node: requiredArgument('The name, id or address of a node. You can give several.'),
 };
 
 /** Any number of nodes; none means all. The command must turn off oclif's `strict` to accept several. */
 export const optionalNodesArgument = {
-  node: Args.string({
-    description: 'The name, id or address of a node. You can give several. Default: all nodes.',
-    ignoreStdin: true,
-  }),
+  node: optionalArgument('The name, id or address of a node. You can give several. Default: all nodes.'),
 };
 
 /** Splits arguments at commas, except those for which `isKnown` is true: a node's name may contain commas. */

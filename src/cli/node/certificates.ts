@@ -18,10 +18,6 @@ import { renderTable } from '../io/table.ts';
 
 export const DEFAULT_TLS_DIR = 'tls';
 
-const VALIDITY_DAYS_MAX = 3_650;
-export const DEFAULT_VALIDITY_DAYS = 365;
-export const VALIDITY_DAYS_LIMITS = { min: 1, max: VALIDITY_DAYS_MAX } as const;
-
 /** Returns the certificate authority's directory: the given one, or else the default one that contains `ca.key`. */
 export function resolveCaDirectory(explicitDir: string | undefined): string {
   const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);

@@ -1,8 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { createUsageError } from '../../lib/errors.ts';
@@ -25,18 +25,10 @@ another terminal, it shows their output and stops them with the others.`;
     '<%= config.bin %> <%= command.id %> reader --learner',
   ];
 
-  static override args = {
-    name: Args.string({ description: 'Name of the node. Default: nodeN with the next number.', ignoreStdin: true }),
-  };
+  static override args = { name: optionalArgument('Name of the node. Default: nodeN with the next number.') };
 
   static override flags = {
-    nodes: integerFlag({
-      char: 'n',
-      min: 1,
-      max: MEMBERS_MAX,
-      description: 'Number of nodes. Default: 1.',
-      helpValue: 'N',
-    }),
+    nodes: countFlag({ char: 'n', max: MEMBERS_MAX, description: 'Number of nodes. Default: 1.' }),
     learner: Flags.boolean({ description: 'Add nodes that copy the log but do not vote.' }),
     ...dirFlags,
   };

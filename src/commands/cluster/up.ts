@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { formatSnapshotPosition, loadSnapshotArgument, pointInTimeFlags } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
@@ -49,12 +49,10 @@ nodes keep running.`;
   ];
 
   static override flags = {
-    nodes: integerFlag({
+    nodes: countFlag({
       char: 'n',
-      min: 1,
       max: MEMBERS_MAX,
       description: `Number of nodes of a new cluster. Default: ${CLUSTER_DEFAULTS.count}.`,
-      helpValue: 'N',
     }),
     ...dirFlags,
     'base-port': integerFlag({

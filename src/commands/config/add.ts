@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
@@ -24,11 +24,7 @@ changes the address. On a local cluster, raft cluster add also creates and start
   static override strict = false;
 
   static override args = {
-    member: Args.string({
-      description: 'The URL of a node, or NODE=URL with its name or id. You can give several.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    member: requiredArgument('The URL of a node, or NODE=URL with its name or id. You can give several.'),
   };
 
   static override flags = {

@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { rejectDuplicateMembers, resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
@@ -22,11 +22,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
   static override strict = false;
 
   static override args = {
-    member: Args.string({
-      description: 'A voter: the name or id of a known node, its URL, or NODE=URL. You can give several.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    member: requiredArgument('A voter: the name or id of a known node, its URL, or NODE=URL. You can give several.'),
   };
 
   static override flags = {

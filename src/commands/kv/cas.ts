@@ -1,10 +1,9 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
-import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts';
+import { writeFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, readValueArgument, requireStringField, sendKvCommand } from '../../cli/kv/kv.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -24,19 +23,13 @@ and the key must not exist.`;
 
   static override args = {
     key: keyArgument,
-    expected: Args.string({
-      description: 'The expected value. Omit it with --absent.',
-      required: true,
-      ignoreStdin: true,
-    }),
-    value: Args.string({ description: 'The new value, or - to read it from standard input.', ignoreStdin: true }),
+    expected: requiredArgument('The expected value. Omit it with --absent.'),
+    value: optionalArgument('The new value, or - to read it from standard input.'),
   };
 
   static override flags = {
     absent: Flags.boolean({ description: 'Set the key only if it does not exist.' }),
-    ...ignoredOnceFlag,
-    ...serverFlags,
-    ...timeoutFlags,
+    ...writeFlags,
   };
 
   async run(): Promise<void> {

@@ -1,7 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { writeFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import { getField } from '../../net/http/json.ts';
@@ -11,7 +10,7 @@ export class KvDelete extends BaseCommand {
   static override description = prose`The exit code is 0 even if the key does not exist.`;
   static override examples = ['<%= config.bin %> <%= command.id %> greeting'];
   static override args = { key: keyArgument };
-  static override flags = { ...ignoredOnceFlag, ...serverFlags, ...timeoutFlags };
+  static override flags = writeFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvDelete);

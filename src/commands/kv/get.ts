@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -23,8 +23,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
 
   static override flags = {
     stale: Flags.boolean({ description: 'Read from any node. The value may be outdated.' }),
-    ...serverFlags,
-    ...timeoutFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

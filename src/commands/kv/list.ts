@@ -1,8 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { type KvListItem, listKvItems } from '../../client/kv-list.ts';
 
@@ -19,20 +19,12 @@ while it is read.`;
     '<%= config.bin %> <%= command.id %> --json | head -1',
   ];
 
-  static override args = {
-    prefix: Args.string({ description: 'List only keys with this prefix.', ignoreStdin: true }),
-  };
+  static override args = { prefix: optionalArgument('List only keys with this prefix.') };
 
   static override flags = {
-    limit: integerFlag({
-      min: 1,
-      max: Number.MAX_SAFE_INTEGER,
-      description: 'List at most this many keys.',
-      helpValue: 'N',
-    }),
+    limit: countFlag({ description: 'List at most this many keys.' }),
     stale: Flags.boolean({ description: 'Read from any node. The values may be outdated.' }),
-    ...serverFlags,
-    ...timeoutFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

@@ -1,9 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
-import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { leaseTtlFlag, writeFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { applyTransaction, keyArgument, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -24,11 +23,7 @@ export class KvPut extends BaseCommand {
 
   static override args = {
     key: keyArgument,
-    value: Args.string({
-      description: 'The value, or - to read it from standard input.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    value: requiredArgument('The value, or - to read it from standard input.'),
   };
 
   static override flags = {
@@ -36,9 +31,7 @@ export class KvPut extends BaseCommand {
     'keep-alive': Flags.boolean({
       description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
     }),
-    ...ignoredOnceFlag,
-    ...serverFlags,
-    ...timeoutFlags,
+    ...writeFlags,
   };
 
   async run(): Promise<void> {

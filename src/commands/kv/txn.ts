@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
-import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
 import { parseTransactionInput, rejectUnreadTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
@@ -24,17 +24,15 @@ is read only if FILE is -.`;
   ];
 
   static override args = {
-    file: Args.string({
-      description: 'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
-      ignoreStdin: true,
-    }),
+    file: optionalArgument(
+      'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
+    ),
   };
 
   static override flags = {
     ...transactionFlags,
     ttl: leaseTtlFlag({ description: 'Delete the keys that it sets after this time.' }),
-    ...serverFlags,
-    ...timeoutFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

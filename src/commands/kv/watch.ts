@@ -1,8 +1,8 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { countFlag, integerFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
@@ -25,7 +25,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     '<%= config.bin %> <%= command.id %> greeting --from 7 --count 1',
   ];
 
-  static override args = { key: Args.string({ description: 'The key. Default: all keys.', ignoreStdin: true }) };
+  static override args = { key: optionalArgument('The key. Default: all keys.') };
 
   static override flags = {
     prefix: Flags.string({ description: 'Watch all keys with this prefix.', helpValue: 'PREFIX' }),
@@ -35,14 +35,8 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
       description: 'Start with changes at this log index. Default: the next change.',
       helpValue: 'INDEX',
     }),
-    count: integerFlag({
-      min: 1,
-      max: Number.MAX_SAFE_INTEGER,
-      description: 'Exit after this many changes, but not in the middle of a transaction.',
-      helpValue: 'N',
-    }),
-    ...serverFlags,
-    ...timeoutFlags,
+    count: countFlag({ description: 'Exit after this many changes, but not in the middle of a transaction.' }),
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

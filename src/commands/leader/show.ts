@@ -1,6 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class LeaderShow extends BaseCommand {
@@ -10,7 +10,7 @@ export class LeaderShow extends BaseCommand {
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 
-  static override flags = { ...serverFlags, ...timeoutFlags };
+  static override flags = requestFlags;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(LeaderShow);

@@ -1,7 +1,7 @@
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
@@ -15,13 +15,10 @@ timeout, the current leader stays and the exit code is 69.`;
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
   static override args = {
-    node: Args.string({
-      description: 'Name, id or address of the next leader. Default: the voter with the most complete log.',
-      ignoreStdin: true,
-    }),
+    node: optionalArgument('Name, id or address of the next leader. Default: the voter with the most complete log.'),
   };
 
-  static override flags = { ...serverFlags, ...timeoutFlags };
+  static override flags = requestFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderTransfer);

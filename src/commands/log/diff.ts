@@ -1,9 +1,8 @@
 import { statSync } from 'node:fs';
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { votersFlag } from '../../cli/flags/deprecated-flags.ts';
-import { dirFlags } from '../../cli/flags/flags.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLocalCluster, findLog } from '../../cli/log/find-log.ts';
@@ -37,17 +36,14 @@ common. The command is read-only and works while nodes are writing.`;
   static override strict = false;
 
   static override args = {
-    logs: Args.string({
-      description: 'Two logs or more: log files, data directories, or nodes of the cluster in this directory.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    logs: requiredArgument('Two logs or more: log files, data directories, or nodes of the cluster in this directory.'),
   };
 
   static override flags = {
     entries: Flags.boolean({ description: 'Show every entry from the first difference on.' }),
     ...secretsFlags,
-    ...votersFlag,
+    // Ignored, but older scripts may pass it. The results hold for any number of voters.
+    voters: integerFlag({ hidden: true, min: 1, max: MEMBERS_MAX }),
     ...dirFlags,
   };
 

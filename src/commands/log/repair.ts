@@ -2,10 +2,9 @@
 
 import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { planFlag } from '../../cli/flags/deprecated-flags.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -45,15 +44,12 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   ];
 
   static override args = {
-    log: Args.string({
-      description: 'A log file, a data directory, or a node of the cluster in this directory.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    log: requiredArgument('A log file, a data directory, or a node of the cluster in this directory.'),
   };
 
   static override flags = {
-    ...planFlag,
+    // Ignored, but older scripts may pass it. Printing the plan is the default.
+    plan: Flags.boolean({ hidden: true, exclusive: ['apply'] }),
     apply: Flags.boolean({ description: 'Repair the log.' }),
     from: Flags.string({
       description: 'Take missing entries from the log of another node of the same cluster.',

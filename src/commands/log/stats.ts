@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -41,12 +41,7 @@ writing.`;
       description: 'The characters that end a key prefix. Default: /:.',
       helpValue: 'CHARACTERS',
     }),
-    depth: integerFlag({
-      description: 'End a key prefix at its Nth separator. Default: 1.',
-      helpValue: 'N',
-      min: 1,
-      max: KEY_BYTES_MAX,
-    }),
+    depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,

@@ -1,6 +1,5 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { threadsFlag } from '../../cli/flags/deprecated-flags.ts';
-import { dirFlags } from '../../cli/flags/flags.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -35,7 +34,8 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   static override args = logArgument;
 
-  static override flags = { ...threadsFlag, ...dirFlags };
+  /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
+  static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...dirFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);

@@ -1,7 +1,7 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
@@ -25,9 +25,7 @@ A reservation ends when the node has started again and caught up, or its time is
     '<%= config.bin %> <%= command.id %> node2 --reserve 10m --wait 5m',
   ];
 
-  static override args = {
-    node: Args.string({ description: 'The name, id or address of the node.', required: true, ignoreStdin: true }),
-  };
+  static override args = { node: requiredArgument('The name, id or address of the node.') };
 
   static override flags = {
     reserve: leaseTtlFlag({ description: 'Reserve the stop for this long.' }),

@@ -1,9 +1,9 @@
 import { dirname, resolve } from 'node:path';
-import * as Args from '@oclif/core/args';
 import { prose } from '../../cli/base-command.ts';
 import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
@@ -42,9 +42,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     '<%= config.bin %> <%= command.id %> --data-dir /var/lib/raft --server http://10.0.0.2:7600',
   ];
 
-  static override args = {
-    node: Args.string({ description: 'Name of a node of the local cluster.', ignoreStdin: true }),
-  };
+  static override args = { node: optionalArgument('Name of a node of the local cluster.') };
 
   static override flags = {
     'data-dir': directoryFlag({ description: "Directory of the node's data." }),

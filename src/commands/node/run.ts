@@ -34,6 +34,11 @@ import { DEFAULT_TIMING } from '../../raft/timing.ts';
 const ELECTION_TIMEOUT_MS_MAX = 60_000;
 const STDOUT_FD = 1;
 
+const peersFlag = Flags.custom<readonly PeerAddress[]>({
+  helpValue: 'ID=URL,…',
+  parse: async (text, command) => parsePeers(text, inferDefaultScheme(command)),
+});
+
 export class NodeRun extends BaseCommand {
   static override summary = 'Run one node in the foreground.';
 
@@ -84,17 +89,11 @@ if the configuration is inconsistent.`;
       helpValue: 'URL',
       parse: async (text, command) => parseMemberUrl(text, inferDefaultScheme(command)),
     })(),
-    peers: Flags.custom<readonly PeerAddress[]>({
-      description: 'All members of a new cluster, including this node. Default: this node alone.',
-      helpValue: 'ID=URL,…',
-      parse: async (text, command) => parsePeers(text, inferDefaultScheme(command)),
-    })(),
-    moved: Flags.custom<readonly PeerAddress[]>({
+    peers: peersFlag({ description: 'All members of a new cluster, including this node. Default: this node alone.' }),
+    moved: peersFlag({
       description: 'New addresses of members that have moved. Make sure that nothing runs at the old ones.',
-      helpValue: 'ID=URL,…',
-      parse: async (text, command) => parsePeers(text, inferDefaultScheme(command)),
       exclusive: ['peers', 'join'],
-    })(),
+    }),
     join: Flags.custom<readonly string[]>({
       description: 'Join the cluster with these members. The node votes once it has copied the log.',
       helpValue: 'URL[,URL]',

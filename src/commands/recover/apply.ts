@@ -2,10 +2,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
 import { suggestJoinCommand, suggestStartCommand } from '../../cli/node/suggest-start.ts';
@@ -36,7 +36,7 @@ refused.`;
 
   static override strict = false;
 
-  static override args = { nodes: Args.string({ description: 'As for raft recover plan.', ignoreStdin: true }) };
+  static override args = { nodes: optionalArgument('As for raft recover plan.') };
 
   static override flags = {
     force: Flags.boolean({

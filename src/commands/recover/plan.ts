@@ -1,4 +1,3 @@
-import * as Args from '@oclif/core/args';
 import {
   loadRecoveryPlan,
   renderRecoveryPlan,
@@ -6,6 +5,7 @@ import {
   toRecoveryPlanJson,
 } from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 
@@ -24,10 +24,9 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
   static override strict = false;
 
   static override args = {
-    nodes: Args.string({
-      description: 'Data directories, or nodes of the local cluster. Default: all of its nodes that have data.',
-      ignoreStdin: true,
-    }),
+    nodes: optionalArgument(
+      'Data directories, or nodes of the local cluster. Default: all of its nodes that have data.',
+    ),
   };
 
   static override flags = {

@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
@@ -24,11 +24,9 @@ writes continue meanwhile. The command checks the file before it reports success
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
-  static override args = {
-    file: Args.string({ description: 'The new file, or - for standard output.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: requiredArgument('The new file, or - for standard output.') };
 
-  static override flags = { ...serverFlags, ...timeoutFlags };
+  static override flags = requestFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotSave);

@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -15,11 +15,7 @@ not copy the directory to the nodes. Use a separate authority for each cluster.`
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> ~/raft-tls'];
 
   static override args = {
-    directory: Args.string({
-      description: `The directory. Default: ./${DEFAULT_TLS_DIR}.`,
-      ignoreStdin: true,
-      parse: async (text) => parseDirectory(text),
-    }),
+    directory: optionalArgument(`The directory. Default: ./${DEFAULT_TLS_DIR}.`, parseDirectory),
   };
 
   async run(): Promise<void> {

@@ -1,20 +1,17 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { countFlag, directoryFlag } from '../../cli/flags/flags.ts';
 import { parseHosts } from '../../cli/flags/parse-values.ts';
-import {
-  DEFAULT_VALIDITY_DAYS,
-  readLeafCertificates,
-  renderCertificateTable,
-  resolveCaDirectory,
-  VALIDITY_DAYS_LIMITS,
-} from '../../cli/node/certificates.ts';
+import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from '../../cli/node/certificates.ts';
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
+
+const DEFAULT_VALIDITY_DAYS = 365;
+const VALIDITY_DAYS_MAX = 3_650;
 
 /** Restricted because a client's name is also used as a file name. */
 const CLIENT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
@@ -34,7 +31,7 @@ name with each write. A token is for clients that cannot use a certificate: they
     '<%= config.bin %> <%= command.id %> prometheus --role read --token',
   ];
 
-  static override args = { name: Args.string({ description: 'Name of a person or a program.', ignoreStdin: true }) };
+  static override args = { name: optionalArgument('Name of a person or a program.') };
 
   static override flags = {
     role: Flags.option({ options: CLIENT_ROLES, description: 'What the owner may do.', exclusive: ['node'] })(),
@@ -49,10 +46,9 @@ name with each write. A token is for clients that cannot use a certificate: they
       dependsOn: ['node'],
       parse: async (text) => parseHosts(text),
     })(),
-    days: integerFlag({
+    days: countFlag({
       description: `Valid for this many days. Default: ${DEFAULT_VALIDITY_DAYS}.`,
-      helpValue: 'N',
-      ...VALIDITY_DAYS_LIMITS,
+      max: VALIDITY_DAYS_MAX,
     }),
     token: Flags.boolean({ description: 'Print a token instead.', exclusive: ['node'] }),
     ca: directoryFlag({

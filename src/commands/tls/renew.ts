@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import {
   DEFAULT_TLS_DIR,
@@ -26,11 +26,10 @@ work together. Tokens of the old authority then stop working.`;
   ];
 
   static override args = {
-    directory: Args.string({
-      description: `Directory of the certificate authority. Default: ./${DEFAULT_TLS_DIR}, or that of the local cluster.`,
-      ignoreStdin: true,
-      parse: async (text) => parseDirectory(text),
-    }),
+    directory: optionalArgument(
+      `Directory of the certificate authority. Default: ./${DEFAULT_TLS_DIR}, or that of the local cluster.`,
+      parseDirectory,
+    ),
   };
 
   static override flags = {

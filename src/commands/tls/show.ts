@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { readStandardInput } from '../../cli/io/standard-input.ts';
 import { listCertificateRows, renderCertificateTable } from '../../cli/node/certificates.ts';
@@ -12,9 +12,7 @@ export class TlsShow extends BaseCommand {
 
   static override examples = ['<%= config.bin %> <%= command.id %> tls/ann.pem'];
 
-  static override args = {
-    file: Args.string({ description: 'A PEM file, or - for standard input.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: requiredArgument('A PEM file, or - for standard input.') };
 
   async run(): Promise<void> {
     const { args } = await this.parse(TlsShow);

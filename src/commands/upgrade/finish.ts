@@ -1,6 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class UpgradeFinish extends BaseCommand {
@@ -15,7 +15,7 @@ cannot read the data. If the new version has such features, every member must ru
     '<%= config.bin %> <%= command.id %> --server http://10.0.0.1:7600',
   ];
 
-  static override flags = { ...serverFlags, ...timeoutFlags };
+  static override flags = requestFlags;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UpgradeFinish);
