@@ -136,6 +136,14 @@ export abstract class BaseCommand extends Command {
     this.#onSignal = handler;
   }
 
+  /** On a signal, calls `beforeExit` and exits with the signal's exit code. */
+  protected exitOnSignal(beforeExit = (): void => {}): void {
+    this.#onSignal = (signal) => {
+      beforeExit();
+      process.exit(getSignalExitCode(signal));
+    };
+  }
+
   /** Removes the signal handlers, so that a signal kills the process without running any JavaScript. */
   protected releaseSignals(): void {
     this.#removeSignalListeners();
@@ -147,11 +155,7 @@ export abstract class BaseCommand extends Command {
     describeInterruption: () => string | undefined = () => INTERRUPTED_MESSAGE,
   ): Promise<T> {
     const previousHandler = this.#onSignal;
-    this.#onSignal = (signal) => {
-      const text = describeInterruption();
-      if (text !== undefined) this.note(text);
-      process.exit(getSignalExitCode(signal));
-    };
+    this.exitOnSignal(() => this.note(describeInterruption()));
     try {
       return await send();
     } finally {
@@ -190,14 +194,15 @@ export abstract class BaseCommand extends Command {
     await this.write(formatJsonLine(value));
   }
 
-  /** Prints a message on standard error, with the `raft` commands in it rewritten for pasting. */
-  protected note(text: string): void {
-    process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
+  /** Like `printResult`, but with backpressure, for a stream of results. */
+  protected async writeResult(document: unknown, renderText: () => string): Promise<void> {
+    await this.write(this.jsonEnabled() ? formatJsonLine(document) : `${renderText()}\n`);
   }
 
-  protected noteIfDefined(text: string | undefined): void {
-    if (text !== undefined) this.note(text);
-  }
+  /** Prints a message, if there is one, on standard error. The `raft` commands in it are rewritten for pasting. */
+  protected readonly note = (text: string | undefined): void => {
+    if (text !== undefined) process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
+  };
 
   /** Gives the `raft` commands in `text` the running command's program name and cluster flags, for pasting. */
   protected rewriteSuggestedCommands(text: string): string {

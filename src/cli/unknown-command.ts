@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
-import { RaftError } from '../lib/errors.ts';
+import { createUsageError, type RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { type Failure, HELP_SUGGESTION } from './failure.ts';
@@ -52,21 +52,19 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   const knownCommand = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
   if (knownCommand !== undefined) {
     const extraArguments = words.slice(knownCommand.split(' ').length).join(' ');
-    return new RaftError('usage', `Unexpected argument: ${truncateName(extraArguments)}.`, {
-      suggestions: [`raft ${knownCommand} --help   # explains its arguments and flags`],
-    });
+    return createUsageError(`Unexpected argument: ${truncateName(extraArguments)}.`, [
+      `raft ${knownCommand} --help   # explains its arguments and flags`,
+    ]);
   }
   const [firstWord = ''] = words;
   const topicCommands = commands.filter((name) => name.startsWith(`${firstWord} `));
   const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
   const guess =
     guessBySynonym(words, commands) ?? guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
-  return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typedName))}.`, {
-    suggestions: [
-      ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
-      `raft ${topicCommands.length > 0 ? `${firstWord} ` : ''}--help   # lists the commands`,
-    ],
-  });
+  return createUsageError(`Unknown command: ${JSON.stringify(truncateName(typedName))}.`, [
+    ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
+    `raft ${topicCommands.length > 0 ? `${firstWord} ` : ''}--help   # lists the commands`,
+  ]);
 }
 
 export async function readCommandNames(root: URL): Promise<readonly string[]> {

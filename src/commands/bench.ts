@@ -2,7 +2,6 @@ import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { countFlag, integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
-import { getSignalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
 import { requireMachine } from '../client/client.ts';
 import { createUsageError } from '../lib/errors.ts';
@@ -75,7 +74,7 @@ latency of a request includes its wait for a free connection. To measure a leade
       runBenchmark(options, mainProgress.recordResponse),
     );
     const leaderLossWarning = describeLeaderLoss(options, result);
-    if (leaderLossWarning !== undefined) this.note(leaderLossWarning);
+    this.note(leaderLossWarning);
     // A short second run measures the best throughput of one connection (`optimum` in JSON).
     const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
@@ -97,10 +96,9 @@ latency of a request includes its wait for a free connection. To measure a leade
     work: () => Promise<T>,
   ): Promise<T> {
     return withPollingProgressBar(label, shownProgress, (bar) => {
-      this.setSignalHandler((signal) => {
+      this.exitOnSignal(() => {
         bar.clear();
         this.note(mainProgress.describeInterruption());
-        process.exit(getSignalExitCode(signal));
       });
       return work();
     });

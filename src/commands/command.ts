@@ -74,7 +74,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
   }
 
   #createValidator(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
-    return new CommandValidator(client, (text) => this.note(text), timeoutMs);
+    return new CommandValidator(client, this.note, timeoutMs);
   }
 
   async #sendLines(client: RaftClient, validator: CommandValidator): Promise<void> {

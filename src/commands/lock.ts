@@ -85,7 +85,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       const exitStatus = await runLocked(lockOrSignal, {
         argv: childArgv,
         extraEnv: environment,
-        note: (text) => this.note(text),
+        note: this.note,
       });
       if (!(await lockOrSignal.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');

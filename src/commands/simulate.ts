@@ -5,7 +5,6 @@ import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { countFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { parseRange } from '../cli/flags/parse-values.ts';
 import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
-import { getSignalExitCode } from '../cli/io/signals.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import {
@@ -140,10 +139,9 @@ shows the shortest list of faults that was found, and the command that reproduce
       'Simulating',
       { getProgress, describeRate: seedProgress.describeRate },
       async (bar) => {
-        this.setSignalHandler((signal) => {
+        this.exitOnSignal(() => {
           bar.clear();
           if (!this.jsonEnabled()) this.note(`Interrupted: ${seedProgress.describeInterruption()}`);
-          process.exit(getSignalExitCode(signal));
         });
         try {
           for await (const report of runSeeds(request)) {

@@ -6,7 +6,7 @@ import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
-import { createNodeLookup } from '../cli/node/node-lookup.ts';
+import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
@@ -72,7 +72,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           const { runTop } = await import('../cli/tui/top/run-top.ts');
           const { localCluster } = targetCluster;
           const actions = localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
-          const nodeFiles = localCluster && createNodeLookup(localCluster);
+          const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
           exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles });
         } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
@@ -107,7 +107,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   async #replay(file: string, htmlFile: string | undefined): Promise<void> {
     const recording = await readRecording(file);
-    this.noteIfDefined(recording.damageWarning);
+    this.note(recording.damageWarning);
     const { header, overviews } = recording;
     if (htmlFile !== undefined) {
       await writeRecordingPage(htmlFile, header, overviews);

@@ -139,9 +139,9 @@ function parseLogin(text: string): { readonly name: string; readonly password: s
   const [, name = text, password] = /^([^:]*):(.*)$/s.exec(text) ?? [];
   const resolvedPassword = password ?? getEtcdctlEnvVar('password');
   if (resolvedPassword !== undefined) return { name, password: resolvedPassword };
-  throw new RaftError('usage', `The password of ${name} is missing.`, {
-    suggestions: [`Set ETCDCTL_PASSWORD, or give it here: --user ${name}:PASSWORD`],
-  });
+  throw createUsageError(`The password of ${name} is missing.`, [
+    `Set ETCDCTL_PASSWORD, or give it here: --user ${name}:PASSWORD`,
+  ]);
 }
 
 function getEtcdctlEnvVar(name: string): string | undefined {

@@ -8,20 +8,14 @@ import { readLogIdentity } from '../../inspect/source/node-identity.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
-export function renderDiffEntry({
-  index,
-  versions,
-  ended: endedLogs,
-  unreadable: unreadableLogs,
-  isConflict,
-}: DiffEntry): string {
+export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
     ...versions.map(
       ({ term, kind, preview, logs }) => `  term ${term}  ${logs.join(', ')}: ${`${kind} ${preview}`.trimEnd()}`,
     ),
-    ...(endedLogs.length === 0 ? [] : [`  not in  ${endedLogs.join(', ')}`]),
-    ...(unreadableLogs.length === 0 ? [] : [`  not readable in  ${unreadableLogs.join(', ')}`]),
+    ...(ended.length === 0 ? [] : [`  not in  ${ended.join(', ')}`]),
+    ...(unreadable.length === 0 ? [] : [`  not readable in  ${unreadable.join(', ')}`]),
   ].join('\n');
 }
 
@@ -116,7 +110,7 @@ function findHighestIndex(indexes: readonly (string | null)[]): bigint {
 /** Adds the JSON keys of older releases, which scripts may read, except those that require knowing the voters. */
 export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
   const identities = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
-  const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
+  const lastIndex = findHighestIndex(summary.logs.map(({ last }) => last));
   return {
     ...summary,
     logs: summary.logs.map((log, position) => {

@@ -49,9 +49,15 @@ export async function findLog(
   return { location, writer: await detectWriterStatus(location, note) };
 }
 
-async function locateStdinLog(): Promise<LogLocation> {
+/** Returns `path`, or for `-` the path of a copy of standard input. */
+export async function getReadablePath(path: string): Promise<string> {
+  if (path !== STDIO_PATH) return path;
   requireRedirectedInput('A log');
-  const location = await locateAnyLog(await getSeekableInputPath());
+  return await getSeekableInputPath();
+}
+
+async function locateStdinLog(): Promise<LogLocation> {
+  const location = await locateAnyLog(await getReadablePath(STDIO_PATH));
   const [segment] = location.segments;
   return { ...location, path: STDIO_PATH, segments: [{ ...segment, name: STDIO_PATH, shownAs: STDIO_PATH }] };
 }

@@ -14,18 +14,10 @@ import { isPreallocated } from '../../logfmt/damage.ts';
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
 
-type InspectCells = Readonly<Record<keyof typeof COLUMN_WIDTHS | 'command', string>>;
+type ColumnName = keyof typeof COLUMN_WIDTHS | 'command';
 
 export function formatInspectHeading(): string {
-  return formatCells({
-    offset: 'offset',
-    index: 'index',
-    term: 'term',
-    time: 'time',
-    size: 'size',
-    kind: 'kind',
-    command: 'command',
-  });
+  return formatCells((column) => column);
 }
 
 /** Returns the width left for the command column. It has a minimum, because some terminals report a width of 0. */
@@ -40,7 +32,8 @@ export function formatInspectRow(row: InspectRow): string {
     const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
-    return formatCells({ offset: String(row.offset), index, term, time, size: String(row.size), kind, command });
+    const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, command };
+    return formatCells((column) => cells[column]);
   }
   const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
   const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
@@ -105,22 +98,14 @@ function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: V
   return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
 }
 
-function formatCells({ offset, index, term, time, size, kind, command }: InspectCells): string {
+function formatCells(getCell: (column: ColumnName) => string): string {
+  const alignRight = (column: keyof typeof COLUMN_WIDTHS) => getCell(column).padStart(COLUMN_WIDTHS[column]);
+  const time = getCell('time');
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
-  const timeCell = time.length > COLUMN_WIDTHS.time ? time : ` ${time}`;
-  const leadingColumns = [
-    offset.padStart(COLUMN_WIDTHS.offset),
-    index.padStart(COLUMN_WIDTHS.index),
-    term.padStart(COLUMN_WIDTHS.term),
-  ].join('  ');
-  return [
-    `${leadingColumns} ${timeCell.padEnd(COLUMN_WIDTHS.time + 1)}`,
-    size.padStart(COLUMN_WIDTHS.size),
-    kind.padEnd(COLUMN_WIDTHS.kind),
-    command,
-  ]
-    .join('  ')
-    .trimEnd();
+  const timeCell = (time.length > COLUMN_WIDTHS.time ? time : ` ${time}`).padEnd(COLUMN_WIDTHS.time + 1);
+  const position = `${alignRight('offset')}  ${alignRight('index')}  ${alignRight('term')}`;
+  const kind = getCell('kind').padEnd(COLUMN_WIDTHS.kind);
+  return `${position} ${timeCell}  ${alignRight('size')}  ${kind}  ${getCell('command')}`.trimEnd();
 }
 
 /** Formats an entry's time in the local zone. `~` marks an estimate (`about`), and `>` a lower bound (`after`). */

@@ -3,11 +3,17 @@ import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
+const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
+  whole: 'nothing to repair: the log is not damaged.',
+  repairable: 'it can be repaired:',
+  refused: 'it cannot be repaired this way.',
+};
+
 /** `isInDataDirectory` is false for a standalone log file. */
 export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {
   const { log, refusal, suggestions, actions, abstainThrough: abstainThroughIndex } = report;
   return [
-    `${log}: ${describeRepairVerdict(report)}${refusal === null ? '' : ` ${refusal}`}`,
+    `${log}: ${VERDICT_TEXTS[report.verdict]}${refusal === null ? '' : ` ${refusal}`}`,
     ...suggestions.map((suggestion) => `  ${suggestion}`),
     ...actions.map(formatAction),
     ...(abstainThroughIndex === null ? [] : renderAbstention(abstainThroughIndex, isInDataDirectory)),
@@ -45,19 +51,6 @@ export interface RepairLoss {
 
 export function formatRepairedFile({ file, kept: backupPath, isRemoved }: RepairedFile): string {
   return `${isRemoved ? 'removed' : 'repaired'} ${file}; the original is kept as ${backupPath}`;
-}
-
-function describeRepairVerdict({ verdict }: PlanReport): string {
-  switch (verdict) {
-    case 'whole':
-      return 'nothing to repair: the log is not damaged.';
-    case 'repairable':
-      return 'it can be repaired:';
-    case 'refused':
-      return 'it cannot be repaired this way.';
-    default:
-      return assertNever(verdict, 'verdict');
-  }
 }
 
 function formatAction({ type, segment, offset, from, to, why }: ActionReport): string {

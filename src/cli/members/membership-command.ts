@@ -20,7 +20,6 @@ import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
-import { getSignalExitCode } from '../io/signals.ts';
 import { escapeMultilineIfTty } from '../io/terminal.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
 
@@ -50,10 +49,9 @@ export abstract class MembershipCommand extends BaseCommand {
   protected readonly withProgress: ProgressRunner = async (client, view, runChange) => {
     const liveArea = new LiveArea(process.stderr);
     const progressController = new AbortController();
-    this.setSignalHandler((signal) => {
+    this.exitOnSignal(() => {
       liveArea.clear();
       this.note('If the change has begun, it continues. To see its progress: raft config get');
-      process.exit(getSignalExitCode(signal));
     });
     const showsProgress = process.stderr.isTTY && !this.jsonEnabled();
     const progressTask = showsProgress
@@ -65,7 +63,7 @@ export abstract class MembershipCommand extends BaseCommand {
       progressController.abort();
       await progressTask;
       liveArea.clear();
-      this.setSignalHandler((signal) => process.exit(getSignalExitCode(signal)));
+      this.exitOnSignal();
     }
   };
 

@@ -62,7 +62,6 @@ export class ClusterLogs extends BaseCommand {
 
   async #printLine(outputLine: OutputLine, nodeNames: NodeNameResolver): Promise<void> {
     const text = await nodeNames.replaceIds(outputLine.line);
-    if (this.jsonEnabled()) await this.writeJson({ ...outputLine, text });
-    else await this.write(`${formatOutputLine(outputLine.node, text, this.#nameWidth)}\n`);
+    await this.writeResult({ ...outputLine, text }, () => formatOutputLine(outputLine.node, text, this.#nameWidth));
   }
 }

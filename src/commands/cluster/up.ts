@@ -88,9 +88,7 @@ nodes keep running.`;
     const { flags } = await this.parse(ClusterUp);
     const { machine, machineFile } = flags.machine === undefined ? {} : await loadClusterMachine(flags.machine);
     const snapshot =
-      flags.restore === undefined
-        ? undefined
-        : await loadSnapshotArgument(flags.restore, flags, (text) => this.note(text));
+      flags.restore === undefined ? undefined : await loadSnapshotArgument(flags.restore, flags, this.note);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
     const preparedCluster = await prepareCluster({
@@ -102,8 +100,7 @@ nodes keep running.`;
       mustBeNew: snapshot !== undefined,
     });
     await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
-    const ignoredFlagsNote = describeIgnoredFlags(preparedCluster, layoutFlags);
-    if (ignoredFlagsNote !== undefined) this.note(ignoredFlagsNote);
+    this.note(describeIgnoredFlags(preparedCluster, layoutFlags));
     if (snapshot !== undefined) {
       await restoreAllNodes(preparedCluster, snapshot);
       this.#restoreDescription = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;

@@ -4,7 +4,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { type KvListItem, listKvItems } from '../../client/kv-list.ts';
+import { listKvItems } from '../../client/kv-list.ts';
 
 export class KvList extends BaseCommand {
   static override summary = 'List keys and their values in order.';
@@ -32,12 +32,7 @@ while it is read.`;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     await withClient(flags, async (client) => {
       for await (const item of listKvItems(client, { prefix: args.prefix ?? '', limit: flags.limit, consistency }))
-        await this.#printItem(item);
+        await this.writeResult(item, () => `${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}`);
     });
-  }
-
-  async #printItem(item: KvListItem): Promise<void> {
-    if (this.jsonEnabled()) await this.writeJson(item);
-    else await this.write(`${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}\n`);
   }
 }

@@ -1,13 +1,13 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import {
   type BisectChange,
   type BisectResult,
@@ -17,10 +17,9 @@ import {
 } from '../../inspect/replay/bisect.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 
-export class LogBisect extends BaseCommand {
+export class LogBisect extends LogCommand {
   static override summary = 'Find the entry that first made a condition on the state true.';
 
   static override description =
@@ -47,12 +46,9 @@ With --machine FILE, state is that of the machine, and text replaces key and val
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
     const machine = await loadReplayMachine(flags.machine);
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await throwIfNotALog(location);
+    const { location, writer } = await this.requireLog(args.log, flags.dir);
     throwIfForeignLog(location, machine);
-    // Output for `people` masks secrets by default; `exact` output does not.
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = this.createMasker(flags);
     const result = await withThroughputBar('Replaying', async ({ update }) => {
       const options = { writer, progress: await createLogProgress(location, update) };
       if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
@@ -65,7 +61,7 @@ With --machine FILE, state is that of the machine, and text replaces key and val
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
       [formatInspectHeading(), formatInspectRow(row), ...changes.map(formatKeyChange)].join('\n'),
     );
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
   }
 }
 

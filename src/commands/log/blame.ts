@@ -1,21 +1,20 @@
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
-import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
+import { optionalLogArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 
-export class LogBlame extends BaseCommand {
+export class LogBlame extends LogCommand {
   static override summary = 'Show the history of a key or a lock, the oldest change first.';
 
   static override description =
@@ -39,11 +38,8 @@ writing.`;
     const { key } = args;
     let hasFoundChange = false;
     const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(logName, flags.dir, (text) => this.note(text));
-    await throwIfNotALog(location);
-    // Output for `people` masks secrets by default; `exact` output does not.
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const { location, writer } = await this.requireLog(logName, flags.dir);
+    const masker = this.createMasker(flags);
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets: masker });
@@ -61,7 +57,7 @@ writing.`;
       }
       return keyHistory;
     });
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
     if (hasFoundChange) return;
     // No replayed entry changed the key, but a value or a held lock may date from before the replay began.
     const currentItem = history.getFinalState();

@@ -1,24 +1,23 @@
 import { statSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-import { findLocalCluster, findLog } from '../../cli/log/find-log.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { findLocalCluster } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
+import { type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
 import { chooseRecoverySource, type RecoveryChoice, verifyNamedLog } from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { createUsageError, getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
-export class LogDiff extends BaseCommand {
+export class LogDiff extends LogCommand {
   static override summary = 'Compare the logs of a cluster: where they diverge, and what is committed.';
 
   static override description =
@@ -60,10 +59,9 @@ common. The command is read-only and works while nodes are writing.`;
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
-    // Output for `people` masks secrets by default; `exact` output does not.
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = this.createMasker(flags);
     const summary = await this.#compare(logs, flags.entries ? masker : undefined);
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
@@ -114,7 +112,7 @@ common. The command is read-only and works while nodes are writing.`;
         if (done === true) return value;
         if (masker === undefined) continue;
         bar.clear();
-        await this.#printEntry(value);
+        await this.writeResult({ ...value, unknown: value.unreadable }, () => renderDiffEntry(value));
       }
     });
   }
@@ -125,9 +123,7 @@ common. The command is read-only and works while nodes are writing.`;
     const failures = new Map<string, RaftError>();
     for (const name of names) {
       try {
-        const foundLog = await findLog(name, dir, (text) => this.note(text));
-        await throwIfNotALog(foundLog.location);
-        logs.push({ name, ...foundLog });
+        logs.push({ name, ...(await this.requireLog(name, dir)) });
       } catch (error) {
         const failure = toRaftError(error);
         const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
@@ -139,11 +135,6 @@ common. The command is read-only and works while nodes are writing.`;
     if (firstFailure !== undefined && logs.length < 2) throw firstFailure;
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
     return { logs, namesWithoutLog: [...failures.keys()] };
-  }
-
-  async #printEntry(entry: DiffEntry): Promise<void> {
-    if (this.jsonEnabled()) await this.writeJson({ ...entry, unknown: entry.unreadable });
-    else await this.write(`${renderDiffEntry(entry)}\n`);
   }
 }
 

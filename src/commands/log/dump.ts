@@ -1,14 +1,13 @@
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 
-export class LogDump extends BaseCommand {
+export class LogDump extends LogCommand {
   static override summary = 'Print the entries and the damage of a log as JSON, one object per line.';
 
   static override description =
@@ -28,16 +27,13 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await throwIfNotALog(location);
-    const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();
-    // `exact` output is for programs, so secrets are masked only with `--mask`.
-    const masker = createMaskerFromFlags(flags, 'exact');
+    const masker = this.createMasker(flags, /* isForPrograms */ true);
     for await (const row of dumpLog(location, { writer, selection, matches: matchCount, secrets: masker }))
       await this.writeJson(row);
-    this.noteIfDefined(getSecretsWarning(flags, masker));
-    this.noteIfDefined(describeNoMatch(flags, matchCount));
+    this.warnIfSecretsShown(flags, masker);
+    this.note(describeNoMatch(flags, matchCount));
   }
 }

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
@@ -7,17 +7,14 @@ import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import type { OutputRowOptions } from '../../inspect/entry/output-rows.ts';
 import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
-import { assertNever } from '../../lib/assert.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -25,9 +22,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 /** `original` is the log file format of peterbourgon/raft, the Go implementation. */
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 
-type Format = (typeof FORMATS)[number];
-
-export class LogExport extends BaseCommand {
+export class LogExport extends LogCommand {
   static override summary = 'Write a log as NDJSON, CSV or Parquet, or as a log file of peterbourgon/raft.';
 
   static override description =
@@ -73,37 +68,33 @@ directory that records it. The command is read-only and works while a node is wr
         `--format ${format}`,
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await (format === 'original' ? findNativeLog : findLog)(args.log, flags.dir, (text) =>
-      this.note(text),
+    const { location, writer } = await this.requireLog(
+      args.log,
+      flags.dir,
+      format === 'original' ? findNativeLog : findLog,
     );
-    await throwIfNotALog(location);
-    const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    // `exact` output is for programs, so secrets are masked only with `--mask`.
-    const masker = createMaskerFromFlags(flags, 'exact');
+    const selection = await resolveSelection(location, flags, this.note);
+    const masker = this.createMasker(flags, /* isForPrograms */ true);
     const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
         outputPath === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
       const options = { writer, selection, progress, secrets: masker };
-      await this.#writeOutput(
-        await createExportStream(location, { format, committed: committedIndex }, counters, options),
-        outputPath,
-      );
+      if (format === 'original') {
+        const commitIndex = await resolveCommitIndex(location, committedIndex);
+        await this.#writeOutput(exportPeterbourgonLog(location, commitIndex, counters, progress), outputPath);
+      } else if (format === 'parquet') await this.#writeOutput(exportParquet(location, counters, options), outputPath);
+      else await this.#writeOutput(exportAsText(location, format, counters, options), outputPath);
     });
     this.#reportCounts(location, counters);
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
   }
 
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
-    if (path === undefined) {
-      // Sanitize text, which may contain control characters from the log. Binary formats never go to a terminal.
-      for await (const chunk of chunks)
-        await this.write(typeof chunk === 'string' ? escapeMultilineIfTty(chunk) : chunk);
-      return;
-    }
-    await writeNewFile(path, chunks);
+    if (path !== undefined) return await writeNewFile(path, chunks);
+    // Escape text, which may contain control characters from the log. Binary formats never go to a terminal.
+    for await (const chunk of chunks) await this.write(typeof chunk === 'string' ? escapeMultilineIfTty(chunk) : chunk);
   }
 
   #reportCounts({ path }: LogLocation, { problems, nonCommands }: ExportCounters): void {
@@ -115,30 +106,6 @@ directory that records it. The command is read-only and works while a node is wr
       this.note(
         `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
       );
-  }
-}
-
-async function createExportStream(
-  location: LogLocation,
-  { format, committed: committedIndex }: { readonly format: Format; readonly committed: bigint | undefined },
-  counters: ExportCounters,
-  options: OutputRowOptions,
-): Promise<AsyncIterable<string | Uint8Array>> {
-  switch (format) {
-    case 'ndjson':
-    case 'csv':
-      return exportAsText(location, format, counters, options);
-    case 'parquet':
-      return exportParquet(location, counters, options);
-    case 'original':
-      return exportPeterbourgonLog(
-        location,
-        await resolveCommitIndex(location, committedIndex),
-        counters,
-        options.progress,
-      );
-    default:
-      return assertNever(format, 'format');
   }
 }
 

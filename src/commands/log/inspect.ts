@@ -1,15 +1,14 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
-import { parseSearchTimeMs } from '../../cli/flags/time-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import { type InspectRow, inspectLog, maskItemSecrets, toInspectRow } from '../../inspect/entry/output-rows.ts';
@@ -17,11 +16,10 @@ import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { startReplay } from '../../inspect/replay/replay.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
-export class LogInspect extends BaseCommand {
+export class LogInspect extends LogCommand {
   static override summary = 'Browse the entries and the damage of a log.';
 
   static override description =
@@ -53,10 +51,8 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw createUsageError('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await throwIfNotALog(location);
-    const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const selection = await resolveSelection(location, flags, this.note);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
     throwIfForeignLog(location, machine);
@@ -65,32 +61,20 @@ and works while a node is writing: an unfinished write does not count as damage.
     if (isFullScreen) {
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
-      const areSecretsMasked = !flags.secrets;
-      const isFollowing = flags.follow;
       const request = { location, writer, machine, ...selectionOptions, name: args.log };
-      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, parseTimeInput: parseSearchTimeMs });
-      return;
+      return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     }
     this.print(formatInspectHeading());
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const warnIfSecretsShown = () => this.noteIfDefined(getSecretsWarning(flags, masker));
+    const masker = this.createMasker(flags);
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
-      await this.#printAndFollow(location, selector, { secrets: masker, warnIfSecretsShown });
-      return;
+      return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
     }
     const matchCount = new MatchCount();
-    for await (const row of inspectLog(location, {
-      writer,
-      selection,
-      matches: matchCount,
-      secrets: masker,
-      previewMax: this.#previewLengthMax,
-    }))
-      await this.#printRow(row);
-    warnIfSecretsShown();
-    this.noteIfDefined(describeNoMatch(flags, matchCount));
+    const options = { writer, selection, matches: matchCount, secrets: masker, previewMax: this.#previewLengthMax };
+    for await (const row of inspectLog(location, options)) await this.#printRow(row);
+    this.warnIfSecretsShown(flags, masker);
+    this.note(describeNoMatch(flags, matchCount));
   }
 
   /** Maximum length of an entry's preview. Undefined selects the default, since `raft log dump` has the full JSON. */
@@ -108,7 +92,8 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #printAndFollow(
     location: LogLocation,
     selector: Selector,
-    { secrets, warnIfSecretsShown }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
+    secrets: SecretMasker,
+    warnIfSecretsShown: () => void,
   ): Promise<void> {
     for await (const event of tailLog(location)) {
       // The node has truncated its log, to replace entries.
@@ -125,7 +110,6 @@ and works while a node is writing: an unfinished write does not count as damage.
   }
 
   async #printRow(row: InspectRow): Promise<void> {
-    if (this.jsonEnabled()) await this.writeJson(row);
-    else await this.write(`${formatInspectRow(row)}\n`);
+    await this.writeResult(row, () => formatInspectRow(row));
   }
 }

@@ -60,12 +60,14 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
-    throwIfStdin(args.log);
-    const damagedLog = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
+    if (args.log === STDIO_PATH)
+      throw createUsageError('A log from standard input cannot be repaired.', [
+        'Save it to a file first: raft log repair FILE',
+      ]);
+    const damagedLog = await findNativeLog(args.log, flags.dir, this.note);
     throwIfSegmentOfLog(damagedLog.location);
     if (flags.apply) throwIfInUse(damagedLog);
-    const donorLog =
-      flags.from === undefined ? undefined : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
+    const donorLog = flags.from === undefined ? undefined : await findNativeLog(flags.from, flags.dir, this.note);
     if (donorLog !== undefined) {
       await throwIfSameLog(damagedLog, donorLog);
       await requireSameCluster(damagedLog.location, donorLog.location);
@@ -89,10 +91,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
         await using donor = donorLog === undefined ? undefined : await openDonor(donorLog, () => {});
         return await applyRepair(plan, donor, update);
       });
-      for (const file of files) {
-        if (this.jsonEnabled()) await this.writeJson({ type: 'done', ...file });
-        else await this.write(`${formatRepairedFile(file)}\n`);
-      }
+      for (const file of files) await this.writeResult({ type: 'done', ...file }, () => formatRepairedFile(file));
       await this.#verifyRepaired(location, plan);
     } finally {
       await directoryLock?.release();
@@ -113,8 +112,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
         loss.firstIndex ??= row.index;
         loss.lastIndex = row.index;
       } else loss.damagedRangeCount++;
-      if (this.jsonEnabled()) await this.writeJson({ ...row, type: 'lost' });
-      else await this.write(`${formatInspectRow(row)}\n`);
+      await this.writeResult({ ...row, type: 'lost' }, () => formatInspectRow(row));
     }
     if (loss.entryCount + loss.damagedRangeCount > 0) this.print(formatRepairLoss(loss));
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
@@ -165,28 +163,20 @@ async function openDonor({ location, writer }: ResolvedLog, onProgress: OnProgre
   return await Donor.open({ name: location.path, location, writer, progress });
 }
 
-function throwIfStdin(logName: string): void {
-  if (logName !== STDIO_PATH) return;
-  throw createUsageError('A log from standard input cannot be repaired.', [
-    'Save it to a file first: raft log repair FILE',
-  ]);
-}
-
 /** Throws if the user named one segment file inside a data directory, instead of the directory. */
 function throwIfSegmentOfLog(location: LogLocation): void {
   const directory = getDataDirectory(location);
   if (location.kind !== 'file' || directory === undefined) return;
-  throw new RaftError('usage', `${location.path} is only one segment of a log. Repair the whole log.`, {
-    suggestions: [`raft log repair ${quoteShellArg(directory)}`],
-  });
+  throw createUsageError(`${location.path} is only one segment of a log. Repair the whole log.`, [
+    `raft log repair ${quoteShellArg(directory)}`,
+  ]);
 }
 
 async function throwIfSameLog({ location }: ResolvedLog, donorLog: ResolvedLog): Promise<void> {
   const [path, donorPath] = await Promise.all(
     [location, donorLog.location].map(({ segments }) => realpath(segments[0].path)),
   );
-  if (path !== donorPath) return;
-  throw createUsageError('--from must be the log of another node.');
+  if (path === donorPath) throw createUsageError('--from must be the log of another node.');
 }
 
 function throwIfInUse({ location, writer }: ResolvedLog): void {

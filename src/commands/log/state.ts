@@ -1,36 +1,34 @@
 import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
   createForeignDataError,
   loadReplayMachine,
   replayMachineFlag,
   throwIfForeignLog,
 } from '../../cli/log/replay-machine.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
-import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
-import { readKeyState } from '../../inspect/replay/log-replay.ts';
+import { type ReplayReadOptions, readKeyState } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
 
-export class LogState extends BaseCommand {
+export class LogState extends LogCommand {
   static override summary = 'Show the state after an entry.';
 
   static override description =
@@ -72,31 +70,23 @@ command is read-only and works while a node is writing.`;
     // A database or backup of another system, such as etcd, can be read without a replay.
     const stateFileKeys =
       flags.at === undefined && existsSync(args.log) ? await readStateFileKeys(args.log, isWanted) : undefined;
-    const {
-      index,
-      term,
-      items,
-      committed: commitIndex,
-    } = stateFileKeys === undefined
-      ? await this.#replay(args.log, flags, (location, options) =>
-          readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue: isWanted }),
-        )
-      : { ...stateFileKeys, committed: stateFileKeys.index };
+    const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
+      readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue: isWanted });
+    const { index, term, items, committed } =
+      stateFileKeys === undefined
+        ? await this.#replay(args.log, flags, replayKeys)
+        : { ...stateFileKeys, committed: stateFileKeys.index };
     const allItems = [...items];
     const selectedItems = allItems.filter(({ key }) => isWanted(key));
-    // Output for `people` masks secrets by default; `exact` output does not.
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = this.createMasker(flags);
     if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
-    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
-    this.printResult(headingJson, () =>
-      formatStateHeading({ index, term, keyCount: allItems.length, prefix, matchCount: selectedItems.length }),
-    );
+    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: committed };
+    this.printResult(headingJson, () => formatStateHeading(index, term, allItems.length, prefix, selectedItems.length));
     for (const item of selectedItems) {
       const value = masker.maskValue(item);
-      if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...toJsonItem(item, value) });
-      else await this.write(formatItemLine(item, value));
+      await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
     }
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
   }
 
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
@@ -120,15 +110,13 @@ command is read-only and works while a node is writing.`;
     { at, dir }: StateFlags,
     readState: (location: LogLocation, options: ReplayReadOptions) => Promise<State>,
   ) {
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(log, dir, (text) => this.note(text));
-    await throwIfNotALog(location);
-    this.noteIfDefined(describeTimeFlags({ at }));
+    const { location, writer } = await this.requireLog(log, dir);
+    this.note(describeTimeFlags({ at }));
     const commitIndex = await createLogSource(location).readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
       readState(location, { writer, progress: await createLogProgress(location, update) }),
     );
-    this.noteIfDefined(state.note);
+    this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
     return { ...state, committed: commitIndex };
@@ -165,19 +153,11 @@ function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
   const preview = formatPreview(isSecret === true ? value : (description ?? value));
-  return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}\n`;
+  return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 
-interface StateHeading {
-  readonly index: bigint;
-  readonly term: bigint;
-  readonly keyCount: number;
-  readonly prefix: string;
-  /** Number of keys that start with `prefix`. */
-  readonly matchCount: number;
-}
-
-function formatStateHeading({ index, term, keyCount, prefix, matchCount }: StateHeading): string {
+/** `matchCount` is the number of keys that start with `prefix`. */
+function formatStateHeading(index: bigint, term: bigint, keyCount: number, prefix: string, matchCount: number): string {
   if (index === 0n) return 'Before the first entry there are no keys.';
   const intro = `After index ${index} (term ${term})`;
   if (keyCount === 0) return `${intro} there are no keys.`;

@@ -1,22 +1,19 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { measureStateFile } from '../../inspect/source/foreign/disk-usage.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
-export class LogStats extends BaseCommand {
+export class LogStats extends LogCommand {
   static override summary = 'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
 
   static override description =
@@ -49,29 +46,19 @@ writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    if (args.log === STDIO_PATH) requireRedirectedInput('A log');
-    const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
+    const file = await getReadablePath(args.log);
     // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (stateFileUsage !== undefined) {
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
-    const prefixOptions = { separators: flags.separators, depth: flags.depth };
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await throwIfNotALog(location);
-    const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    // Output for `people` masks secrets by default; `exact` output does not.
-    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const selection = await resolveSelection(location, flags, this.note);
+    const masker = this.createMasker(flags);
+    const options = { separators: flags.separators, depth: flags.depth, writer, selection, secrets: masker };
     const stats = await withThroughputBar('Counting', async ({ update }) =>
-      computeLogStats(location, {
-        ...prefixOptions,
-        writer,
-        selection,
-        secrets: masker,
-        progress: await createLogProgress(location, update),
-      }),
+      computeLogStats(location, { ...options, progress: await createLogProgress(location, update) }),
     );
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
@@ -82,6 +69,6 @@ writing.`;
       const statsText = renderLogStats(stats, process.stdout.columns);
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
     });
-    this.noteIfDefined(getSecretsWarning(flags, masker));
+    this.warnIfSecretsShown(flags, masker);
   }
 }

@@ -1,9 +1,8 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { findLog, getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -41,8 +40,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     const { args, flags } = await this.parse(LogVerify);
     const stateFile = await this.#verifyStateFile(args.log);
     if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
+    const { location, writer } = await findLog(args.log, flags.dir, this.note);
     const verdict = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
       for (;;) {
@@ -67,8 +65,7 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   /** Verifies the argument if it is a state file, such as a snapshot or database. Returns undefined if it is a log. */
   async #verifyStateFile(logName: string): Promise<StateFileCheck | undefined> {
-    if (logName === STDIO_PATH) requireRedirectedInput('A log');
-    const path = logName === STDIO_PATH ? await getSeekableInputPath() : logName;
+    const path = await getReadablePath(logName);
     const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
     const stateFile = await withThroughputBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
     return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };

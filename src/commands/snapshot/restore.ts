@@ -80,7 +80,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
     const { peers, output: outputDir, prefix, to: targetDirOrAddresses } = flags;
-    const loadSnapshot = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
+    const loadSnapshot = () => loadSnapshotArgument(args.file, flags, this.note);
     if (peers !== undefined && outputDir !== undefined)
       return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir, flags.machine);
     if (prefix === undefined || targetDirOrAddresses === undefined)
@@ -114,7 +114,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
     if (leasedKeys.length > 0) this.print(`Left alone: ${pluralize(leasedKeys.length, 'key')} with a lease.`);
-    this.noteIfDefined(formatMassDeleteWarning(comparison, prefix === ''));
+    this.note(formatMassDeleteWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
     const writeResult =
       isDryRun || changes.length === 0

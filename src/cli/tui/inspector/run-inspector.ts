@@ -12,6 +12,7 @@ import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
+import { parseSearchTimeMs } from '../../flags/time-flag.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { describeCopyResult, readClipboardText } from './clipboard-text.ts';
@@ -38,8 +39,6 @@ export interface InspectRequest extends IndexerOptions {
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
-  /** Parses a typed time to Unix milliseconds. `14:05` means that time on the day of `nearMs`. Errors: `usage`. */
-  readonly parseTimeInput: (text: string, nearMs?: number) => number;
   /** A description of the command-line flags that select entries, shown in the title. */
   readonly selectionLabel?: SelectionLabel;
 }
@@ -248,8 +247,8 @@ class Inspector {
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
   async #searchByTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
-    const { location, parseTimeInput } = this.#request;
-    const resolveTimeMs = (nearMs: number | undefined) => parseTimeInput(time, nearMs);
+    const { location } = this.#request;
+    const resolveTimeMs = (nearMs: number | undefined) => parseSearchTimeMs(time, nearMs);
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
       const match = await findRowByTime(location, this.#filter.rows, { resolveTimeMs, fromRow }, signal);

@@ -6,7 +6,8 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { type InspectorExit, type InspectRequest, runInspector } from '../inspector/run-inspector.ts';
+import type { LocalNodeFiles } from '../../node/local-node-files.ts';
+import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
@@ -48,13 +49,6 @@ const EMPTY_OVERVIEW: ClusterOverview = {
   events: [],
   history: { writesPerSecond: [], commitP99Ms: [] },
 };
-
-export interface LocalNodeFiles {
-  /** Reads the last lines of the node's process output. */
-  readOutput(name: string): Promise<readonly string[]>;
-  /** Locates the node's Raft log, for the inspector. */
-  locateLog(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'parseTimeInput'>>;
-}
 
 /** Shows a cluster on the full screen until the user quits. Needs a terminal, and always restores it. */
 export async function runTop(request: TopRequest): Promise<TopExit> {

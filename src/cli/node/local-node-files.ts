@@ -2,26 +2,26 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
-import { parseSearchTimeMs } from '../flags/time-flag.ts';
 import { findLog, type ResolvedLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
 
+export type LocalNodeFiles = ReturnType<typeof createLocalNodeFiles>;
+
 /** Gives `raft top` access to the process output and the Raft log of each node of a local cluster. */
-export function createNodeLookup({ dir }: Cluster) {
+export function createLocalNodeFiles({ dir }: Cluster) {
   const nodeNames = new NodeNameResolver(dir);
   // Read the cluster directory on every call, because nodes may have been added.
   const selectByName = async (name: string) => selectNodes(await requireCluster(dir), [name]);
   return {
-    // Returns the node's latest output lines, with node ids replaced by names and times in the local zone.
+    /** Returns the node's latest output lines, with node ids replaced by names and times in the local zone. */
     async readOutput(name: string): Promise<readonly string[]> {
       const nodes = await selectByName(name);
       const lines = await Promise.all(nodes.map(({ outputPath }) => readRecentLines(outputPath)));
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await nodeNames.replaceIds(line))));
     },
-    // Returns the node's Raft log, and the parser for times that the user types while browsing it.
-    async locateLog(name: string): Promise<ResolvedLog & { readonly parseTimeInput: typeof parseSearchTimeMs }> {
+    async locateLog(name: string): Promise<ResolvedLog> {
       const [node] = await selectByName(name);
-      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), parseTimeInput: parseSearchTimeMs };
+      return await findLog(node?.dataDir ?? name, dir, () => {});
     },
   };
 }

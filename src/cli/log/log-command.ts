@@ -1,0 +1,47 @@
+import * as Flags from '@oclif/core/flags';
+import { SecretMasker } from '../../inspect/entry/secrets.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
+import { BaseCommand } from '../base-command.ts';
+import { findLog, type ResolvedLog } from './find-log.ts';
+
+/** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
+export const maskFlag = {
+  mask: Flags.boolean({ description: 'Mask passwords, tokens and keys in the logs of other systems.' }),
+};
+
+/** The flags of commands with human-readable output. By default, secrets are masked in text and shown in JSON. */
+export const secretsFlags = {
+  secrets: Flags.boolean({
+    description: 'Show passwords, tokens and keys in the logs of other systems.',
+    exclusive: ['mask'],
+  }),
+  mask: Flags.boolean({ description: 'Mask passwords, tokens and keys in JSON too.' }),
+};
+
+interface SecretsFlags {
+  readonly secrets?: boolean;
+  readonly mask: boolean;
+}
+
+/** The base class of the commands that show the content of a log, which may contain passwords, tokens and keys. */
+export abstract class LogCommand extends BaseCommand {
+  /** Repeated, because oclif's manifest inherits this property only from the direct base class. */
+  static override enableJsonFlag = true;
+
+  /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */
+  protected async requireLog(name: string, clusterDir: string | undefined, find = findLog): Promise<ResolvedLog> {
+    const log = await find(name, clusterDir, this.note);
+    await throwIfNotALog(log.location);
+    return log;
+  }
+
+  /** Text for people is masked unless `--secrets` is given. Output for programs is masked only with `--mask`. */
+  protected createMasker({ secrets = false, mask }: SecretsFlags, isForPrograms = this.jsonEnabled()): SecretMasker {
+    return new SecretMasker(mask || (!isForPrograms && !secrets));
+  }
+
+  protected warnIfSecretsShown({ secrets = false }: SecretsFlags, { hasShownSecret }: SecretMasker): void {
+    if (hasShownSecret && !secrets)
+      this.note('Some entries have passwords, tokens or keys. To mask them in the output, add --mask.');
+  }
+}
