@@ -44,6 +44,11 @@ export function toFailure(error: unknown): Failure {
   };
 }
 
+/** Returns a copy of the error that has more suggestions, and optionally another message. */
+export function addSuggestions(error: RaftError, suggestions: readonly string[], message = error.message): RaftError {
+  return new RaftError(error.code, message, { suggestions: [...error.suggestions, ...suggestions], cause: error });
+}
+
 export function toFailureJson(failure: Failure): unknown {
   const { exitCode: _, ...error } = failure;
   return { error };

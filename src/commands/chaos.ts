@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
-import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
+import { Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
@@ -58,7 +58,7 @@ Ctrl-C ends the faults early.`;
     history: Flags.custom<string>({
       description: 'Write the requests of all clients and their results to a new file, one JSON object per line.',
       helpValue: 'FILE',
-      parse: async (text) => validateHistoryPath(text),
+      parse: async (text) => parseHistoryPath(text),
     })(),
     record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
     machine: createMachineFlag(
@@ -75,7 +75,7 @@ Ctrl-C ends the faults early.`;
       throw createUsageError('--lock-clients needs the key-value store.');
     const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
     const stopController = new AbortController();
-    const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDING_INTERVAL_MS));
+    const recorder = new Recorder({ record: flags.record }, RECORDING_INTERVAL_MS);
     const faults: InjectedFault[] = [];
     const statusArea = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaosRun = new ChaosRun({
@@ -149,7 +149,7 @@ async function createMachineWorkload(
   return type.definition && (await MachineWorkload.create(cluster, type));
 }
 
-function validateHistoryPath(text: string): string {
+function parseHistoryPath(text: string): string {
   if (text !== STDIO_PATH) return text;
   throw createUsageError('The history needs a file, because the report goes to standard output.', [
     'raft chaos --history history.ndjson',

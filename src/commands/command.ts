@@ -55,14 +55,13 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     }
     if (text === STDIO_PATH) {
       if (input !== undefined) throw createExtraArgumentError(input);
-      await withClient(flags, (client) => this.#sendLines(client, this.#createValidator(client, flags.timeout)));
-      return;
+      return await withClient(flags, (client) => this.#sendLines(client, flags.timeout));
     }
     const typedText = input === undefined ? (text ?? '') : `${text} ${input}`;
     const command = flags.file === undefined ? encodeUtf8(typedText) : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     await withClient(flags, async (client) => {
-      const validator = this.#createValidator(client, flags.timeout);
+      const validator = new CommandValidator(client, this.note, flags.timeout);
       if (input !== undefined && !isDefinedName(await validator.getMachineName()))
         throw createExtraArgumentError(input);
       const validated = await validator.validate(command);
@@ -73,13 +72,9 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     });
   }
 
-  #createValidator(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
-    return new CommandValidator(client, this.note, timeoutMs);
-  }
-
-  async #sendLines(client: RaftClient, validator: CommandValidator): Promise<void> {
+  async #sendLines(client: RaftClient, timeoutMs: number | undefined): Promise<void> {
     this.continueWithoutOutput();
-    const lineTracker = new LineTracker(validator);
+    const lineTracker = new LineTracker(new CommandValidator(client, this.note, timeoutMs));
     await withPollingProgressBar('Applying', lineTracker, async (bar) => {
       const sendAll = async (): Promise<void> => {
         for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {

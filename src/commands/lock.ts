@@ -59,15 +59,13 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   async run(): Promise<void> {
     const separatorPosition = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
     const childArgv = this.argv.slice(separatorPosition + 1);
-    const {
-      args: { name },
-      argv,
-      flags,
-    } = await this.parse(LockCommand, this.argv.slice(0, separatorPosition)).catch((error: unknown) => {
+    const ownArgv = this.argv.slice(0, separatorPosition);
+    const { args, argv, flags } = await this.parse(LockCommand, ownArgv).catch((error: unknown) => {
       throw childArgv.length === 0 && /Nonexistent flag/.test(String(error))
         ? createUsageError(`${toFailure(error).message} ${MISSING_DASHES_MESSAGE}`)
         : error;
     });
+    const { name } = args;
     if (argv.length > 1) throw createUsageError(MISSING_DASHES_MESSAGE);
     if (flags.list && childArgv.length > 0) throw createUsageError('--list runs no command.');
     if (flags.list) return await withClient(flags, (client) => this.#listLocks(client, name));
@@ -82,11 +80,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       // A string is the name of the signal that interrupted the wait.
       if (typeof lockOrSignal === 'string') return lockOrSignal;
       // If the lock is lost, `runLocked` throws. No release is needed then, because the lock expires.
-      const exitStatus = await runLocked(lockOrSignal, {
-        argv: childArgv,
-        extraEnv: environment,
-        note: this.note,
-      });
+      const exitStatus = await runLocked(lockOrSignal, { argv: childArgv, extraEnv: environment, note: this.note });
       if (!(await lockOrSignal.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
       return exitStatus;

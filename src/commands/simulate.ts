@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
+import { addSuggestions } from '../cli/failure.ts';
 import { countFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { parseRange } from '../cli/flags/parse-values.ts';
 import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
@@ -15,7 +16,7 @@ import {
   SeedProgress,
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
-import { createUsageError, RaftError, toRaftError } from '../lib/errors.ts';
+import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import type { CommandCounts } from '../testing/check/command-sampler.ts';
 
@@ -102,8 +103,6 @@ shows the shortest list of faults that was found, and the command that reproduce
     const jobs = Math.min(flags.jobs ?? availableParallelism(), lastSeed - firstSeed + 1);
     const failedReports: SeedReport[] = [];
     const commandCounts: CommandCounts[] = [];
-    // `answered` counts client requests. The others count seeds: `undecided` if the linearizability check was
-    // inconclusive, `stuck` if no node could lead, `skipped` if the disaster recovery test was skipped.
     const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
     await this.#runSeedsWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;
@@ -117,13 +116,12 @@ shows the shortest list of faults that was found, and the command that reproduce
       bar.hideForOutput();
       this.print(renderSeedFailure(report, options));
     });
-    if (!this.jsonEnabled())
-      this.print(formatSimulationSummary({ ...totals, failed: failedReports.length, ...options }));
-    if (failedReports.length === 0)
-      return (
-        machineModule &&
-        this.print([formatMachineSummary(machineModule), ...renderCommandCounts(commandCounts)].join('\n'))
-      );
+    this.print(formatSimulationSummary({ ...totals, failed: failedReports.length }, options));
+    if (failedReports.length === 0) {
+      if (machineModule !== undefined)
+        this.print([formatMachineSummary(machineModule), ...renderCommandCounts(commandCounts)].join('\n'));
+      return;
+    }
     const hasSafetyViolation = failedReports.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }
@@ -150,9 +148,7 @@ shows the shortest list of faults that was found, and the command that reproduce
           }
         } catch (thrown) {
           const error = toRaftError(thrown);
-          if (error.code === 'usage') throw error;
-          const suggestions = [...error.suggestions, seedProgress.describeInterruption()];
-          throw new RaftError(error.code, error.message, { suggestions, cause: error });
+          throw error.code === 'usage' ? error : addSuggestions(error, [seedProgress.describeInterruption()]);
         }
       },
     );
@@ -161,12 +157,9 @@ shows the shortest list of faults that was found, and the command that reproduce
 
 /** Parses `--faults` into the numbers of the seed's faults to apply: `3,8`, `2..5` or `none`. */
 function parseFaultNumbers(text: string): readonly number[] {
-  return text === 'none'
-    ? []
-    : text
-        .split(',')
-        .map((range) => parseRange(range, { min: 1, max: SEEDS_MAX }))
-        .flatMap(([firstFault, lastFault]) =>
-          Array.from({ length: lastFault - firstFault + 1 }, (_, i) => firstFault + i),
-        );
+  if (text === 'none') return [];
+  return text.split(',').flatMap((range) => {
+    const [first, last] = parseRange(range, { min: 1, max: SEEDS_MAX });
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
 }

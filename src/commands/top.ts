@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
-import { createRecordingHeader, Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
+import { Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
@@ -58,7 +58,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const intervalMs = flags.interval ?? DEFAULT_INTERVAL_MS;
     const { record, html } = flags;
     const isRecording = record !== undefined || html !== undefined;
-    const recorder = new Recorder({ record, html }, createRecordingHeader(intervalMs));
+    const recorder = new Recorder({ record, html }, intervalMs);
     const stopController = new AbortController();
     // A signal is the normal way to finish a recording, so stop cleanly.
     if (isRecording) this.setSignalHandler(() => stopController.abort());
@@ -92,8 +92,9 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   async #printOverviews(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
-      if (this.jsonEnabled()) await this.writeJson(overview);
-      else this.print(formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS }));
+      await this.writeResult(overview, () =>
+        formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS }),
+      );
       if (isOnce || !this.jsonEnabled()) return;
     }
   }
@@ -108,11 +109,9 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   async #replay(file: string, htmlFile: string | undefined): Promise<void> {
     const recording = await readRecording(file);
     this.note(recording.damageWarning);
-    const { header, overviews } = recording;
     if (htmlFile !== undefined) {
-      await writeRecordingPage(htmlFile, header, overviews);
-      this.printResult({ html: htmlFile }, () => `Wrote ${htmlFile}. Open it in a browser.`);
-      return;
+      await writeRecordingPage(htmlFile, recording);
+      return this.printResult({ html: htmlFile }, () => `Wrote ${htmlFile}. Open it in a browser.`);
     }
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const { playRecording } = await import('../cli/tui/top/recording-player.ts');
@@ -120,25 +119,16 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       return;
     }
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
-    for (const overview of overviews)
-      if (this.jsonEnabled()) await this.writeJson(overview);
-      else await this.write(`${formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS })}\n\n`);
+    for (const overview of recording.overviews)
+      await this.writeResult(
+        overview,
+        () => `${formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS })}\n`,
+      );
   }
 }
 
-const LIVE_ONLY_FLAGS = [
-  'record',
-  'once',
-  'interval',
-  'read-only',
-  'dir',
-  'server',
-  'tls',
-  'cacert',
-  'cert',
-  'key',
-  'user',
-] as const;
+const CLUSTER_FLAGS = Object.keys({ ...serverFlags, ...etcdFlags });
+const LIVE_ONLY_FLAGS = ['record', 'once', 'interval', 'read-only', ...CLUSTER_FLAGS];
 
 function checkFlagConflicts(flags: Readonly<Record<string, unknown>>): void {
   const liveFlag = LIVE_ONLY_FLAGS.find((name) => flags[name] !== undefined);

@@ -11,15 +11,14 @@ import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
-import { type Column, renderTable } from '../io/table.ts';
+import { alignRight, type Column, renderTable } from '../io/table.ts';
 import { formatKvValue } from '../log/change-lines.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'state' },
   { title: 'from' },
   { title: 'to' },
-  { title: 'first index', align: 'right' },
-  { title: 'last index', align: 'right' },
+  ...alignRight('first index', 'last index'),
 ];
 
 /** Longer values are truncated in text output. `--json` prints them in full. */
@@ -56,34 +55,17 @@ export function describeBackupEvent(event: BackupEvent): string {
 }
 
 /** Renders a table of the index ranges that can be restored and the gaps between them, then a summary line. */
-export function renderBackupContents({
-  clusterId,
-  machine,
-  needsMachine,
-  ranges,
-  lastIndex,
-  snapshots,
-  files,
-  bytes,
-}: BackupContents): string {
+export function renderBackupContents(contents: BackupContents): string {
+  const { clusterId, machine, needsMachine, ranges, lastIndex, snapshots, files, bytes } = contents;
   if (clusterId === null || machine === null) return 'No snapshot is intact, so nothing can be restored.';
   const formatTime = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, rangeIndex) => {
     const nextRangeStart = ranges[rangeIndex + 1]?.from ?? { index: lastIndex + 1, time: null };
     const state = needsMachine && to.index > from.index ? 'needs --machine' : 'restorable';
     const row = [state, formatTime(from), formatTime(to), String(from.index), String(to.index)];
-    return nextRangeStart.index > to.index + 1
-      ? [
-          row,
-          [
-            'MISSING',
-            formatTime(to),
-            formatTime(nextRangeStart),
-            String(to.index + 1),
-            String(nextRangeStart.index - 1),
-          ],
-        ]
-      : [row];
+    const [gapFrom, gapTo] = [to.index + 1, nextRangeStart.index - 1];
+    if (gapFrom > gapTo) return [row];
+    return [row, ['MISSING', formatTime(to), formatTime(nextRangeStart), String(gapFrom), String(gapTo)]];
   });
   const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
   const machineNote = `This backup is of ${describeMachine(machine)}. Without --machine FILE, only its snapshots can be restored: --index ${snapshots.join(', ')}.`;

@@ -14,7 +14,7 @@ import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { formatMachineArgument, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
-import { renderTable } from '../io/table.ts';
+import { alignRight, renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
 
 export interface LoadedRecoveryPlan {
@@ -73,13 +73,7 @@ export function toRecoveryPlanJson(plan: RecoveryPlan): object {
 export function renderRecoveryPlan(plan: RecoveryPlan, machine?: string): string {
   const { survivors, voting, isMajority: canElectLeader, repairable, differences } = plan;
   const table = renderTable(
-    [
-      { title: 'node' },
-      { title: 'last entry', align: 'right' },
-      { title: 'term', align: 'right' },
-      { title: 'committed', align: 'right' },
-      { title: 'log' },
-    ],
+    [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log' }],
     survivors.map((survivor) => [
       survivor.name,
       String(survivor.lastIndex),

@@ -63,13 +63,13 @@ export async function loadSnapshotArgument(
   if (timeNote !== undefined) printNote(timeNote);
   const { getLastBackupIndex, withBackupListing } = await import('../../operate/backup/directory.ts');
   const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
-  const { snapshot, last: lastBackupIndex } = await withBackupListing(path, async (backup) => {
+  const { snapshot, lastBackupIndex } = await withBackupListing(path, async (backup) => {
     const lastBackupIndex = getLastBackupIndex(backup);
     const targetIndex =
       pointInTime instanceof Date
         ? await findBackupIndexAt(backup, pointInTime.getTime())
         : Number(pointInTime ?? lastBackupIndex);
-    return { snapshot: await restoreStateAt(backup, targetIndex, machine), last: lastBackupIndex };
+    return { snapshot: await restoreStateAt(backup, targetIndex, machine), lastBackupIndex };
   });
   if (pointInTime instanceof Date && snapshot.info.index === lastBackupIndex)
     printNote(

@@ -56,10 +56,6 @@ export async function withClient<T>(
 ): Promise<T> {
   const { servers, credentials, clusterId } = await findCluster(flags);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
-  const client = createClient({ servers, credentials, clusterId, timeoutMs });
-  try {
-    return await use(client);
-  } finally {
-    client.close();
-  }
+  using client = createClient({ servers, credentials, clusterId, timeoutMs });
+  return await use(client);
 }

@@ -45,8 +45,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
     rejectEtcdFlags(flags);
     return findCluster(flags);
   }
-  const pemFiles = { cacert: flags.cacert, cert: flags.cert, key: flags.key };
-  const tlsOrError = await loadEtcdTls(flags, pemFiles).catch(toRaftError);
+  const tlsOrError = await loadEtcdTls(flags).catch(toRaftError);
   // Invalid etcd TLS settings must not block access to native nodes, so throw the error only once etcd is detected.
   const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
   const { detectEtcd } = await import('../../operate/etcd/detect-etcd.ts');
@@ -61,7 +60,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
-  const etcdctlFlags = { ...pemFiles, user: login?.name };
+  const etcdctlFlags = { cacert: flags.cacert, cert: flags.cert, key: flags.key, user: login?.name };
   const watcher = new EtcdWatcher({
     urls: etcdUrls,
     tls,
@@ -110,15 +109,11 @@ async function resolveEndpoints(
 }
 
 /** Loads the certificates from the etcd flags, `--tls` or the `ETCDCTL_*` variables, in this order. */
-async function loadEtcdTls(
-  flags: EtcdFlags,
-  pemFiles: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>,
-): Promise<MemberTlsOptions> {
-  if (flags.tls !== undefined && Object.values(pemFiles).every((file) => file === undefined))
-    return loadNativeTls(flags);
-  const cacert = pemFiles.cacert ?? getEtcdctlEnvVar('cacert');
-  const cert = pemFiles.cert ?? getEtcdctlEnvVar('cert');
-  const key = pemFiles.key ?? getEtcdctlEnvVar('key');
+async function loadEtcdTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
+  if (flags.tls !== undefined && (flags.cacert ?? flags.cert ?? flags.key) === undefined) return loadNativeTls(flags);
+  const cacert = flags.cacert ?? getEtcdctlEnvVar('cacert');
+  const cert = flags.cert ?? getEtcdctlEnvVar('cert');
+  const key = flags.key ?? getEtcdctlEnvVar('key');
   if ((cert === undefined) !== (key === undefined))
     throw createUsageError('A client certificate for etcd needs both --cert and --key.');
   if (cacert === undefined && cert === undefined) return loadNativeTls(flags);

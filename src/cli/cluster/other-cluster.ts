@@ -23,17 +23,9 @@ export async function explainOtherClusterError(
     responderStatus === undefined
       ? 'a node'
       : `${responderStatus.name || `node ${responderStatus.id}`}, process ${responderStatus.pid},`;
-  return new RaftError(
-    'configuration',
-    `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`,
-    {
-      suggestions: [
-        ...(responderStatus === undefined
-          ? []
-          : [`ps -o args= -p ${responderStatus.pid}   # shows the directory of the other cluster`]),
-        'raft cluster up   # starts this cluster, once the other one is stopped',
-      ],
-      cause: error,
-    },
-  );
+  const message = `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`;
+  const suggestions = ['raft cluster up   # starts this cluster, once the other one is stopped'];
+  if (responderStatus !== undefined)
+    suggestions.unshift(`ps -o args= -p ${responderStatus.pid}   # shows the directory of the other cluster`);
+  return new RaftError('configuration', message, { suggestions, cause: error });
 }

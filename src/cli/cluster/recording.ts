@@ -10,10 +10,10 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
-import type { RecordingHeader } from '../../operate/recording/format.ts';
-import { OverviewDecoder, OverviewEncoder } from '../../operate/recording/format.ts';
+import { OverviewDecoder, OverviewEncoder, type RecordingHeader } from '../../operate/recording/format.ts';
 import { renderRecordingPage } from '../../operate/recording/page/page.ts';
 import { buildPageData } from '../../operate/recording/page/page-data.ts';
+import type { Recording } from '../../operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { writeNewFile } from '../io/new-file.ts';
@@ -27,21 +27,13 @@ export const recordingFileFlag = Flags.custom<string>({
   },
 });
 
-export function createRecordingHeader(intervalMs: number): RecordingHeader {
-  return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().getOffsetMs(Date.now()) / 60_000 };
-}
-
 /** The output paths from `--record` and `--html`. */
 export interface RecordingFiles {
   readonly record?: string | undefined;
   readonly html?: string | undefined;
 }
 
-export async function writeRecordingPage(
-  file: string,
-  header: RecordingHeader,
-  overviews: readonly ClusterOverview[],
-): Promise<void> {
+export async function writeRecordingPage(file: string, { header, overviews }: Recording): Promise<void> {
   await writeNewFile(file, [renderRecordingPage(buildPageData(header, overviews))]);
 }
 
@@ -58,9 +50,9 @@ export class Recorder {
   #overviewCount = 0;
   #isClosed = false;
 
-  constructor(files: RecordingFiles, header: RecordingHeader) {
+  constructor(files: RecordingFiles, intervalMs: number) {
     this.#outputPaths = files;
-    this.#header = header;
+    this.#header = { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().getOffsetMs(Date.now()) / 60_000 };
   }
 
   /**

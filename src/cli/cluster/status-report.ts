@@ -12,13 +12,13 @@ import {
 } from '../../operate/health/describe-overview.ts';
 import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
-import { type Column, renderTable } from '../io/table.ts';
+import { alignRight, type Column, renderTable } from '../io/table.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
   { title: 'role' },
   { title: 'part' },
-  ...['term', 'last', 'commit', 'applied', 'lag'].map((title): Column => ({ title, align: 'right' })),
+  ...alignRight('term', 'last', 'commit', 'applied', 'lag'),
   { title: 'address' },
 ];
 
@@ -55,12 +55,10 @@ function renderProblem({ message, suggestions }: Problem): readonly string[] {
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {
   if (configuration === null) return [];
   const { index, phase, waitsFor } = configuration;
-  const counts = MEMBER_LABELS.map(([part, word]) => ({
-    word,
-    count: nodes.filter((node) => node.part === part).length,
-  }))
-    .filter(({ count }) => count > 0)
-    .map(({ word, count }) => pluralize(count, word));
+  const counts = MEMBER_LABELS.flatMap(([part, word]) => {
+    const count = nodes.filter((node) => node.part === part).length;
+    return count === 0 ? [] : [pluralize(count, word)];
+  });
   const waitsForText =
     waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waitsForText}`];

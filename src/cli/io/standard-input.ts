@@ -25,8 +25,8 @@ import { STDIO_PATH } from '../flags/parse-values.ts';
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-export function streamStandardInput(): AsyncGenerator<Uint8Array> {
-  return readChunks(process.stdin);
+export async function* streamStandardInput(): AsyncGenerator<Uint8Array> {
+  yield* process.stdin;
 }
 
 /** Reads all of standard input. Throws `too-large` if it does not fit in a command. */
@@ -45,10 +45,10 @@ export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   }
 }
 
-async function readWithinCommandLimit(stream: AsyncIterable<unknown>, sourceName: string): Promise<Uint8Array> {
+async function readWithinCommandLimit(stream: AsyncIterable<Uint8Array>, sourceName: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
-  for await (const chunk of readChunks(stream)) {
+  for await (const chunk of stream) {
     length += chunk.length;
     if (length > COMMAND_BYTES_MAX) throw createTooLargeError(sourceName);
     chunks.push(chunk);
@@ -174,12 +174,6 @@ async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerato
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
     throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
-  }
-}
-
-async function* readChunks(input: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of input) {
-    if (chunk instanceof Uint8Array) yield chunk;
   }
 }
 

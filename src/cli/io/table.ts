@@ -6,6 +6,10 @@ export interface Column {
   readonly align?: 'left' | 'right';
 }
 
+export function alignRight(...titles: readonly string[]): readonly Column[] {
+  return titles.map((title) => ({ title, align: 'right' }));
+}
+
 const BORDERLESS_STYLE = {
   style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 0 },
   chars: {

@@ -44,9 +44,8 @@ export async function queryKv<Query extends KvRequest>(
   query: Query,
   consistency: Consistency,
 ): Promise<KvResponse<Query['op']>> {
-  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency, machine: 'kv' })) as KvResponse<
-    Query['op']
-  >;
+  const responseBytes = await client.query(encodeKvRequest(query), { consistency, machine: 'kv' });
+  return parseKvResponse(responseBytes) as KvResponse<Query['op']>;
 }
 
 export async function readValueArgument(argument: string): Promise<string> {

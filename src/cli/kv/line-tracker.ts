@@ -1,5 +1,6 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { addSuggestions } from '../failure.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import { type InputLines, suggestTailCommand } from '../io/standard-input.ts';
 import type { CommandValidator } from './command-input.ts';
@@ -81,29 +82,21 @@ export class LineTracker {
   /** Extends a fatal error with the lines that were applied and the command that sends the rest. */
   explainFailure(error: RaftError): RaftError {
     const [line] = this.#pendingLineNumbers;
-    if (line === undefined) {
-      // No line is pending, so the input itself is invalid, and all earlier lines have a response.
-      const suggestions = [...error.suggestions, ...this.#suggestResume('To send the rest')];
-      return new RaftError(error.code, error.message, { suggestions, cause: error });
-    }
+    // If no line is pending, the input itself is invalid, and all earlier lines have a response.
+    if (line === undefined) return addSuggestions(error, this.#suggestResume('To send the rest'));
     const isOutcomeUnknown = error.code === 'outcome-unknown' || error.code === 'session-expired';
     const linesLabel = isOutcomeUnknown ? formatLineRange(this.#pendingLineNumbers) : `Line ${line}`;
     const resendClause = isOutcomeUnknown ? `, and ${linesLabel.toLowerCase()} again` : '';
-    return new RaftError(error.code, `${linesLabel}: ${error.message}`, {
-      suggestions: [...error.suggestions, ...this.#suggestResume(`To send the rest${resendClause}`)],
-      cause: error,
-    });
+    const suggestions = this.#suggestResume(`To send the rest${resendClause}`);
+    return addSuggestions(error, suggestions, `${linesLabel}: ${error.message}`);
   }
 
   /** Validates a line. If a line of the first group is invalid, the error adds that nothing was sent. */
   async #validateLine(bytes: Uint8Array, line: number, linesBefore: number): Promise<Uint8Array | undefined> {
     try {
       return await this.#validator.validate(bytes, `Line ${line}: `);
-    } catch (thrown) {
-      if (linesBefore > 0) throw thrown;
-      const error = toRaftError(thrown);
-      const suggestions = [...error.suggestions, 'No other line was sent either.'];
-      throw new RaftError(error.code, error.message, { suggestions, cause: error });
+    } catch (error) {
+      throw linesBefore > 0 ? error : addSuggestions(toRaftError(error), ['No other line was sent either.']);
     }
   }
 

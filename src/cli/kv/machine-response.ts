@@ -30,7 +30,8 @@ export function formatResponse(client: RaftClient, response: Uint8Array): string
   const output = process.stdout.isTTY
     ? escapeMultilineIfTty(text ?? `0x${Buffer.from(response).toString('hex')}`)
     : text;
-  return output === undefined || output.endsWith('\n') ? (output ?? response) : `${output}\n`;
+  if (output === undefined) return response;
+  return output.endsWith('\n') ? output : `${output}\n`;
 }
 
 /** Returns what a defined machine's handler returned, null for nothing. Undefined for an error or another machine. */

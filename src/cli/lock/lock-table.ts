@@ -1,11 +1,11 @@
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { LockState } from '../../raft/model/lock.ts';
-import { type Column, renderTable } from '../io/table.ts';
+import { alignRight, type Column, renderTable } from '../io/table.ts';
 
 const COLUMNS: readonly Column[] = [
   ...['lock', 'slot', 'holder', 'since'].map((title) => ({ title })),
-  ...['token', 'lease', 'waiting'].map((title): Column => ({ title, align: 'right' })),
+  ...alignRight('token', 'lease', 'waiting'),
 ];
 
 export function renderLockTable(locks: readonly LockState[]): string {

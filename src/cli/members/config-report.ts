@@ -1,7 +1,7 @@
 import { type ClusterView, describeMissingLeader, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
-import { type Column, renderTable } from '../io/table.ts';
+import { alignRight, type Column, renderTable } from '../io/table.ts';
 
 /** A member in `raft config get --json`. Without a leader, `heard`, `matchIndex` and `lag` are null. */
 interface MemberRow {
@@ -52,7 +52,7 @@ export function buildConfigReport(view: ClusterView, reporterStatus: NodeStatus)
 
 const COLUMNS: readonly Column[] = [
   ...['node', 'part', 'heard'].map((title): Column => ({ title })),
-  ...['match', 'lag'].map((title): Column => ({ title, align: 'right' })),
+  ...alignRight('match', 'lag'),
   { title: 'address' },
 ];
 

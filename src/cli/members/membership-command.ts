@@ -87,23 +87,22 @@ export abstract class MembershipCommand extends BaseCommand {
       targetCluster: await findCluster(flags),
       plan,
       dependsOnCurrentMembers,
-      isDryRun: flags['dry-run'],
+      isDryRun: this.#isDryRun,
       expect: flags.expect,
       isForced: flags.force,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
-    const withProgress: ProgressRunner = flags['dry-run']
+    const withProgress: ProgressRunner = this.#isDryRun
       ? (_client, _view, runChange) => runChange()
       : this.withProgress;
     const change = await changeMembers(request, withProgress);
     const { index, isChanged, members, view } = change;
-    if (flags['dry-run']) {
+    if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = computeChangePhases(members, view);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      this.printResult(json, () => escapeMultilineIfTty(renderDryRun(change, needed, alive)));
-      return;
+      return this.printResult(json, () => escapeMultilineIfTty(renderDryRun(change, needed, alive)));
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
     this.printResult(json, () => escapeMultilineIfTty(describeResult(change)));

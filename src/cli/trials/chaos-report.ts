@@ -27,22 +27,13 @@ const MACHINE_CHECK_LINES = [
   'and with the response that its client got. Every node ends in the state of the replay, and none reports a difference.',
 ];
 
-export function renderChaosSummary({
-  faults: faultCount,
-  answered: answeredCount,
-  writes,
-  linearizable,
-  longestGap,
-  locks,
-  violation,
-  keptKeys: retainedKeyPrefix,
-  commands,
-}: ChaosReport): string {
+export function renderChaosSummary(report: ChaosReport): string {
+  const { faults, answered, writes, linearizable, longestGap, locks, violation, keptKeys, commands } = report;
   const { acknowledged, unanswered, lost } = writes;
   return [
     '',
     ...(violation === null ? [] : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
-    `${pluralize(faultCount, 'fault')}, ${answeredCount.toLocaleString('en')} requests answered.`,
+    `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
     ...(commands === undefined
@@ -58,7 +49,8 @@ export function renderChaosSummary({
           'Queries were not sent. The commands of this test stay in the state.',
         ]),
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
-    ...(retainedKeyPrefix === null ? [] : [`The keys of the clients were kept: raft kv list ${retainedKeyPrefix}`]),
+    // `keptKeys` is the prefix of those keys.
+    ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
   ].join('\n');
 }
 

@@ -79,9 +79,7 @@ function buildSimulateArguments(
 }
 
 export function formatSimulateCommand(seeds: string | number, scenario: Scenario): string {
-  return `raft ${buildSimulateArguments(seeds, scenario)
-    .map((word) => quoteShellArg(word))
-    .join(' ')}`;
+  return ['raft', ...buildSimulateArguments(seeds, scenario).map(quoteShellArg)].join(' ');
 }
 
 async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
@@ -93,27 +91,17 @@ async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
 }
 
 function toSeedReport(report: SimulationReport): SeedReport {
-  const {
-    seed,
-    violation,
-    linearizable,
-    answered,
-    needsRecovery,
-    disaster,
-    plan: faultPlan,
-    hash,
-    transcript,
-  } = report;
+  const { seed, violation, linearizable, answered, commands, needsRecovery, disaster, plan, hash, transcript } = report;
   return {
     seed,
     violation: violation ?? null,
     linearizable,
     answered,
-    commands: report.commands,
+    commands,
     needsRecovery,
     disaster,
     hash,
-    faults: faultPlan.map(({ number }) => number),
+    faults: plan.map(({ number }) => number),
     transcript: violation === undefined ? [] : transcript.slice(-TRANSCRIPT_LINES_MAX),
   };
 }

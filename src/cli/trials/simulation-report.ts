@@ -35,16 +35,11 @@ export function renderSeedFailure({ seed, violation, faults, transcript }: SeedR
  * Formats the totals of a run. `answered` counts requests; the others count seeds. `undecided`: the linearizability
  * check was inconclusive. `stuck`: no node could be elected. `skipped`: `raft recover` could not be tested.
  */
-export function formatSimulationSummary({
-  seeds,
-  failed,
-  undecided,
-  stuck,
-  skipped,
-  answered,
-  nodes,
-  durationMs,
-}: Scenario & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
+export function formatSimulationSummary(
+  totals: Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>,
+  { nodes, durationMs }: Scenario,
+): string {
+  const { seeds, failed, undecided, stuck, skipped, answered } = totals;
   const scenarioText = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
   const undecidedNote =

@@ -41,21 +41,21 @@ another terminal, it shows their output and stops them with the others.`;
     await requireLoadableMachine(cluster);
     const memberKind = flags.learner ? 'learner' : 'voter';
     const addedNodes: ClusterNode[] = [];
+    const { withProgress } = this;
+    const options = {
+      name: args.name,
+      joins: memberKind,
+      withProgress,
+      timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
+    } as const;
     for (let remaining = flags.nodes ?? 1; remaining > 0; remaining--) {
       // Reload the cluster, so that it includes the node added in the previous iteration.
-      const currentCluster = await requireCluster(cluster.dir);
-      const options = {
-        name: args.name,
-        joins: memberKind,
-        withProgress: this.withProgress,
-        timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
-      } as const;
-      addedNodes.push(await joinNode(currentCluster, options));
+      addedNodes.push(await joinNode(await requireCluster(cluster.dir), options));
     }
-    const document = await readLocalClusterStatus(cluster, addedNodes);
+    const status = await readLocalClusterStatus(cluster, addedNodes);
     // `part` is the title of the column that shows whether each new node is a voter or a learner.
-    this.printResult(document, () =>
-      renderClusterTable(document, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'part'),
+    this.printResult(status, () =>
+      renderClusterTable(status, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'part'),
     );
   }
 }

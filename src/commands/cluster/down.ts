@@ -18,8 +18,8 @@ export class ClusterDown extends BaseCommand {
     const { flags } = await this.parse(ClusterDown);
     const cluster = await requireCluster(flags.dir);
     await stopNodes(cluster.nodes);
-    const document = await readLocalClusterStatus(cluster, cluster.nodes);
-    this.printResult(document, () =>
+    const status = await readLocalClusterStatus(cluster, cluster.nodes);
+    this.printResult(status, () =>
       this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'),
     );
   }

@@ -24,17 +24,13 @@ export class ClusterHeal extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
-    await pollUntil(
-      // Returning undefined makes `pollUntil` poll again.
-      async () => (await hasBlockedLinks(cluster)) === false || undefined,
-      RECONNECT_TIMEOUT_MS,
-    );
+    await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
     this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'All nodes reach each other again.');
   }
 }
 
-/** Whether the nodes report any link between them as broken (`cutLinks`). Undefined if no node reports its links. */
-async function hasBlockedLinks(cluster: Cluster): Promise<boolean | undefined> {
+/** Whether the nodes report their links, and none of them as broken. */
+async function areAllLinksUp(cluster: Cluster): Promise<boolean> {
   const overview = await fetchClusterOverview(toTargetCluster(cluster)).catch(() => undefined);
-  return overview?.cutLinks && overview.cutLinks.length > 0;
+  return overview?.cutLinks?.length === 0;
 }

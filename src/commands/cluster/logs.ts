@@ -37,15 +37,17 @@ export class ClusterLogs extends BaseCommand {
     }),
   };
 
-  #nameWidth = 0;
-
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterLogs);
     const cluster = await requireCluster(flags.dir);
     const nodeNames = new NodeNameResolver(cluster.dir);
     const readersByNode = new Map<string, OutputTailer>();
     const nodes = selectNodes(cluster, splitNodeNames(argv));
-    this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
+    const nameWidth = Math.max(...nodes.map(({ name }) => name.length));
+    const printLine = async (outputLine: OutputLine) => {
+      const text = await nodeNames.replaceIds(outputLine.line);
+      await this.writeResult({ ...outputLine, text }, () => formatOutputLine(outputLine.node, text, nameWidth));
+    };
     const recentLines: OutputLine[] = [];
     for (const node of nodes) {
       const reader = new OutputTailer(node.outputPath);
@@ -53,15 +55,10 @@ export class ClusterLogs extends BaseCommand {
       for (const line of await reader.readLastAndSeekToEnd(flags.lines ?? DEFAULT_LINE_COUNT))
         recentLines.push({ node: node.name, line });
     }
-    for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, nodeNames);
+    for (const line of sortOutputByTime(recentLines)) await printLine(line);
     if (!flags.follow) return;
     // Never aborted: following lasts until a signal ends the process.
     const { signal } = new AbortController();
-    for await (const line of tailOutputs(readersByNode, signal)) await this.#printLine(line, nodeNames);
-  }
-
-  async #printLine(outputLine: OutputLine, nodeNames: NodeNameResolver): Promise<void> {
-    const text = await nodeNames.replaceIds(outputLine.line);
-    await this.writeResult({ ...outputLine, text }, () => formatOutputLine(outputLine.node, text, this.#nameWidth));
+    for await (const line of tailOutputs(readersByNode, signal)) await printLine(line);
   }
 }

@@ -43,20 +43,15 @@ last. The nodes start with this program, so this also upgrades them.`;
     await saveMachineFile(cluster, (await requireLoadableMachine(cluster, flags.machine)).machineFile);
     this.continueWithoutOutput();
     const interruptSignal = this.#createInterruptSignal();
+    const restartedNodes = runRollingRestart(cluster, nodes, flags.timeout ?? DEFAULT_TIMEOUT_MS, interruptSignal);
     try {
-      for await (const { name } of runRollingRestart(
-        cluster,
-        nodes,
-        flags.timeout ?? DEFAULT_TIMEOUT_MS,
-        interruptSignal,
-      ))
-        this.print(`${name} was restarted and has caught up.`);
+      for await (const { name } of restartedNodes) this.print(`${name} was restarted and has caught up.`);
     } catch (error) {
       if (!(error instanceof Error && error.name === 'AbortError')) throw error;
     }
     if (interruptSignal.aborted) this.exit(this.#interruptedExitCode);
-    const document = await readLocalClusterStatus(cluster, nodes);
-    this.printResult(document, () => renderClusterTable(document));
+    const status = await readLocalClusterStatus(cluster, nodes);
+    this.printResult(status, () => renderClusterTable(status));
   }
 
   /** Aborts at the first OS signal, and then exits the process within `INTERRUPT_GRACE_MS`. */

@@ -1,10 +1,7 @@
-import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags } from '../../cli/flags/flags.ts';
-import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
-import { signalNodes } from '../../operate/local/node-actions.ts';
+import { prose } from '../../cli/base-command.ts';
+import { SignalCommand } from '../../cli/cluster/signal-command.ts';
 
-export class ClusterResume extends BaseCommand {
+export class ClusterResume extends SignalCommand {
   static override summary = 'Resume paused nodes of a local cluster with SIGCONT.';
 
   static override description =
@@ -12,13 +9,5 @@ export class ClusterResume extends BaseCommand {
 
   static override examples = ['<%= config.bin %> <%= command.id %> node1 node2'];
 
-  static override strict = false;
-  static override args = requiredNodesArgument;
-  static override flags = dirFlags;
-
-  async run(): Promise<void> {
-    const { argv, flags } = await this.parse(ClusterResume);
-    const document = await signalNodes(flags.dir, splitNodeNames(argv), 'SIGCONT');
-    this.printResult(document, () => renderClusterTable(document));
-  }
+  protected readonly signal = 'SIGCONT';
 }

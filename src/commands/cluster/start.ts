@@ -19,7 +19,7 @@ are already running, and nodes that were removed from the cluster.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
-    const document = await startStoppedNodes(flags.dir, splitNodeNames(argv));
-    this.printResult(document, () => renderClusterTable(document));
+    const status = await startStoppedNodes(flags.dir, splitNodeNames(argv));
+    this.printResult(status, () => renderClusterTable(status));
   }
 }

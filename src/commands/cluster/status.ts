@@ -18,13 +18,9 @@ export class ClusterStatus extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterStatus);
     const cluster = await requireCluster(flags.dir);
-    const document = await readLocalClusterStatus(cluster, cluster.nodes);
+    const status = await readLocalClusterStatus(cluster, cluster.nodes);
     const linkFaults = await readLinkFaults(cluster);
-    this.printResult({ ...document, network: linkFaults }, () =>
-      [
-        renderClusterTable(document),
-        ...renderNetworkFaults(cluster, linkFaults).map((line) => this.rewriteSuggestedCommands(line)),
-      ].join('\n'),
-    );
+    const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.rewriteSuggestedCommands(line));
+    this.printResult({ ...status, network: linkFaults }, () => [renderClusterTable(status), ...faultLines].join('\n'));
   }
 }

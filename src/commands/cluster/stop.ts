@@ -23,7 +23,7 @@ export class ClusterStop extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     await stopNodes(nodes);
-    const document = await readLocalClusterStatus(cluster, nodes);
-    this.printResult(document, () => renderClusterTable(document));
+    const status = await readLocalClusterStatus(cluster, nodes);
+    this.printResult(status, () => renderClusterTable(status));
   }
 }

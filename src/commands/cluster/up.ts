@@ -140,21 +140,17 @@ nodes keep running.`;
     }
   }
 
-  async #printReady(
-    cluster: Cluster,
-    { leader, notFollowing: nodesNotFollowing }: ReadyCluster,
-    launchMode: LaunchMode,
-  ): Promise<void> {
-    const document = await readLocalClusterStatus(cluster, cluster.nodes);
-    const runningNodes = document.nodes.filter(({ state }) => state !== 'stopped');
-    const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) => nodesNotFollowing.some((node) => node.id === id);
+  async #printReady(cluster: Cluster, { leader, notFollowing }: ReadyCluster, launchMode: LaunchMode): Promise<void> {
+    const status = await readLocalClusterStatus(cluster, cluster.nodes);
+    const runningNodes = status.nodes.filter(({ state }) => state !== 'stopped');
+    const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) => notFollowing.some((node) => node.id === id);
     const roles = new Map(
       runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
     const hasExistingData = cluster.nodes.some(({ established }) => established);
-    this.printResult({ leader: leader.id, ...document }, () =>
+    this.printResult({ leader: leader.id, ...status }, () =>
       [
-        renderClusterTable(document, roles),
+        renderClusterTable(status, roles),
         ...(hasExistingData
           ? [`The nodes continue with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
@@ -186,10 +182,7 @@ nodes keep running.`;
     if (exit.code === 0) {
       const establishedNode = { ...node, established: true };
       const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
-      if (row?.removed === true) {
-        this.note(`${node.name} was removed from the cluster, and has stopped.`);
-        return;
-      }
+      if (row?.removed === true) return this.note(`${node.name} was removed from the cluster, and has stopped.`);
     }
     if (this.#stopController.signal.aborted) return;
     this.note(`${node.name} ${describeExit(exit)}. Start it again: raft cluster start ${node.name}`);

@@ -28,14 +28,9 @@ a leader, the command shows the newest configuration that a node knows, and the 
     const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
     // `source` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.source === undefined) {
-      const unreachableError = new RaftError(
-        'unreachable',
-        `The members are not known: ${clusterView.responseSummary}.`,
-        {
-          suggestions: ['raft status   # shows which nodes are down'],
-        },
-      );
-      throw clusterView.refusal ?? unreachableError;
+      const message = `The members are not known: ${clusterView.responseSummary}.`;
+      const suggestions = ['raft status   # shows which nodes are down'];
+      throw clusterView.refusal ?? new RaftError('unreachable', message, { suggestions });
     }
     const report = buildConfigReport(clusterView, clusterView.source);
     this.printResult(report, () => escapeMultilineIfTty(renderConfigReport(report, clusterView)));

@@ -49,7 +49,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
       rejectDuplicateMembers(clusterView, members);
       return members;
     };
-    // The argument `false` is `dependsOnCurrentMembers`: the plan is not recomputed after a concurrent change.
-    await this.changeMembers(flags, plan, false);
+    // The plan names all members, so it is not recomputed after a concurrent change.
+    await this.changeMembers(flags, plan, /* dependsOnCurrentMembers */ false);
   }
 }

@@ -19,10 +19,7 @@ export class KvDelete extends BaseCommand {
       withClient(flags, (client) => sendKvCommand(client, { op: 'delete', key })),
     );
     const didExist = getField(response, 'found') === true;
-    this.printResult({ key, found: didExist, index }, () =>
-      didExist
-        ? `${escapeLineIfTty(key)} was deleted at index ${index}`
-        : `${escapeLineIfTty(key)} did not exist at index ${index}`,
-    );
+    const outcome = didExist ? 'was deleted' : 'did not exist';
+    this.printResult({ key, found: didExist, index }, () => `${escapeLineIfTty(key)} ${outcome} at index ${index}`);
   }
 }

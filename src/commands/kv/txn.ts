@@ -36,10 +36,8 @@ is read only if FILE is -.`;
   };
 
   async run(): Promise<void> {
-    const {
-      args: { file },
-      flags,
-    } = await this.parse(KvTxn);
+    const { args, flags } = await this.parse(KvTxn);
+    const { file } = args;
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
     if (file === undefined) rejectUnreadTransaction();

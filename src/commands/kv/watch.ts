@@ -47,12 +47,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
-      const batches = client.watchBatches({
-        ...target,
-        onNotice,
-
-        ...(from === undefined ? {} : { from }),
-      });
+      const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
       let printedCount = 0;
       for await (const changes of batches) {
         await this.write(changes.map((change) => this.#formatEvent(change)).join(''));

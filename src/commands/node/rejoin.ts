@@ -83,9 +83,9 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
-    const document = await readLocalClusterStatus(updatedCluster, [resetNode]);
+    const status = await readLocalClusterStatus(updatedCluster, [resetNode]);
     // `part` is the title of the voter/learner column.
-    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, memberKind]]), 'part'));
+    this.printResult(status, () => renderClusterTable(status, new Map([[node.id, memberKind]]), 'part'));
   }
 
   async #rejoinByDataDir(
@@ -104,7 +104,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings.id) : [];
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
-    const { servers } = peerUrls.length > 0 ? { servers: peerUrls } : await findOtherMembers(dataDir, flags);
+    const servers = peerUrls.length > 0 ? peerUrls : await findOtherMembers(dataDir, flags);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
       throw new RaftError(
@@ -150,9 +150,9 @@ async function createNoSettingsError(dataDir: string, flags: ServerFlags): Promi
 }
 
 /** Finds members from `--server` or the cluster directory, for a node that has no initial peers to contact. */
-async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<{ readonly servers: readonly string[] }> {
+async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<readonly string[]> {
   try {
-    return await findCluster(flags);
+    return (await findCluster(flags)).servers;
   } catch (error) {
     const { code } = toRaftError(error);
     if (code !== 'no-such-file' || flags.dir !== undefined) throw error;

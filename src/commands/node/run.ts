@@ -1,3 +1,4 @@
+import { execFile } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
@@ -5,7 +6,6 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
 import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
 import {
@@ -268,4 +268,12 @@ async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[
 function getJoinMode(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
   if (flags.standby) return 'none';
   return flags.learner ? 'learner' : 'voter';
+}
+
+/** Tells systemd that the node has started. Runs `systemd-notify`, as Node.js cannot write to `NOTIFY_SOCKET`. */
+function notifySystemdReady(logger: Logger): void {
+  if ((process.env.NOTIFY_SOCKET ?? '') === '') return;
+  execFile('systemd-notify', ['--ready'], (error) => {
+    if (error !== null) logger.warn(`systemd-notify failed: ${error.message.trim()}`);
+  });
 }

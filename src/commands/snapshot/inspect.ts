@@ -1,10 +1,12 @@
 import { loadSnapshotArgument, pointInTimeFlags, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { renderTable } from '../../cli/io/table.ts';
+import { alignRight, type Column, renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
+
+const PREFIX_COLUMNS: readonly Column[] = [{ title: 'prefix' }, ...alignRight('keys', 'size')];
 
 export class SnapshotInspect extends BaseCommand {
   static override summary = 'Check a snapshot and show its content.';
@@ -42,14 +44,6 @@ function formatSnapshotStats(
     `The state after index ${index} (term ${term}) of cluster ${clusterId}`,
     ...(time === null ? [] : [`Latest time in its log: ${time}`]),
     `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`,
-    ...(prefixRows.length === 0
-      ? []
-      : [
-          '',
-          renderTable(
-            [{ title: 'prefix' }, { title: 'keys', align: 'right' }, { title: 'size', align: 'right' }],
-            prefixRows,
-          ),
-        ]),
+    ...(prefixRows.length === 0 ? [] : ['', renderTable(PREFIX_COLUMNS, prefixRows)]),
   ].join('\n');
 }

@@ -100,8 +100,8 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const comparison = compareKeys(snapshot, liveSnapshot, prefix);
     const { servers, credentials } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
-    const client = createClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
-    await this.#restoreKeys(client, snapshot, comparison, flags).finally(() => client.close());
+    using client = createClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
+    await this.#restoreKeys(client, snapshot, comparison, flags);
   }
 
   async #restoreKeys(

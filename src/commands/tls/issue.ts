@@ -63,18 +63,14 @@ name with each write. A token is for clients that cannot use a certificate: they
     const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
     if (flags.token) {
       const token = authority.issueToken(identity, days);
-      this.printResult({ ...identity, token }, () => token);
-      return;
+      return this.printResult({ ...identity, token }, () => token);
     }
     const fileName = nodeId === undefined ? identity.name : `node-${nodeId}`;
-    const existingIdentity = authority.readIssuedSubject(fileName);
-    if (
-      existingIdentity !== undefined &&
-      (existingIdentity.name !== identity.name || existingIdentity.role !== identity.role)
-    )
+    const existing = authority.readIssuedSubject(fileName);
+    if (existing !== undefined && (existing.name !== identity.name || existing.role !== identity.role))
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem has another certificate: ${existingIdentity.name}, ${existingIdentity.role}.`,
+        `${fileName}.pem has another certificate: ${existing.name}, ${existing.role}.`,
         { suggestions: ['Choose another name, or delete the file.'] },
       );
     const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? [], days });

@@ -42,12 +42,9 @@ work together. Tokens of the old authority then stop working.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsRenew);
-    const currentAuthority = CertificateAuthority.open(resolveCaDirectory(args.directory));
-    const authority = flags['new-ca']
-      ? await currentAuthority.rotate()
-      : flags['forget-old-ca']
-        ? await currentAuthority.dropOldAuthorities()
-        : currentAuthority;
+    let authority = CertificateAuthority.open(resolveCaDirectory(args.directory));
+    if (flags['new-ca']) authority = await authority.rotate();
+    else if (flags['forget-old-ca']) authority = await authority.dropOldAuthorities();
     const rows = readLeafCertificates(await authority.renew());
     this.printResult({ certificates: rows }, () =>
       rows.length === 0 ? 'There are no certificates to renew.' : renderCertificateTable(rows),

@@ -1,0 +1,22 @@
+import { signalNodes } from '../../operate/local/node-actions.ts';
+import { BaseCommand } from '../base-command.ts';
+import { dirFlags } from '../flags/flags.ts';
+import { requiredNodesArgument, splitNodeNames } from '../node/arguments.ts';
+import { renderClusterTable } from './cluster-rows.ts';
+
+/** The base class of the commands that send a signal to nodes of a local cluster. */
+export abstract class SignalCommand extends BaseCommand {
+  /** Repeated, because oclif's manifest inherits this property only from the direct base class. */
+  static override enableJsonFlag = true;
+  static override strict = false;
+  static override args = requiredNodesArgument;
+  static override flags = dirFlags;
+
+  protected abstract readonly signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT';
+
+  async run(): Promise<void> {
+    const { argv, flags } = await this.parse(SignalCommand);
+    const status = await signalNodes(flags.dir, splitNodeNames(argv), this.signal);
+    this.printResult(status, () => renderClusterTable(status));
+  }
+}
