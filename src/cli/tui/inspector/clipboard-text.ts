@@ -6,10 +6,10 @@ import { getLossyPayloadText } from '../../../inspect/entry/payload-text.ts';
 import { renderIndentedJson } from '../../../inspect/entry/preview.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { listKeyOperations } from './history-loader.ts';
 import type { InspectorState } from './inspector-state.ts';
+import { formatCountWithNoun } from './list-view.ts';
 
 /** Text to copy to the clipboard. `label` names it in the status line, such as "the command". */
 export interface ClipboardText {
@@ -48,7 +48,7 @@ export async function readClipboardText(
 /** Describes what was copied, and the setting that the terminal needs for OSC 52, which sets the clipboard. */
 export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
-  const length = `${copied.text.length.toLocaleString('en')} ${pluralizeNoun(copied.text.length, 'character')}`;
+  const length = formatCountWithNoun(copied.text.length, 'character');
   const requirement =
     process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
   return `Copied ${length}: ${escapeControlCharacters(copied.label)} (${requirement})`;

@@ -12,7 +12,7 @@ import { formatLocalTime, formatUtcTime } from '../../../lib/sys/format-time.ts'
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
-import { type Line, line, type Span, span } from '../screen/line.ts';
+import { type Line, line, span } from '../screen/line.ts';
 
 /** Renders an entry as labelled fields. `caller` is the client that sent it, if known. */
 export function renderEntrySummary(payload: AnyPayload, caller: string | undefined): readonly Line[] {
@@ -128,6 +128,5 @@ function formatMember({ id, url, incarnation }: Member): string {
 }
 
 function renderField(name: string, text: string): Line {
-  const label: Span = span(`${name}: `, 'kind');
-  return [label, span(escapeControlCharacters(text))];
+  return [span(`${name}: `, 'kind'), span(escapeControlCharacters(text))];
 }

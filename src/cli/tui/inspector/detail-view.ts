@@ -8,13 +8,14 @@ import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
-import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
-import { splitAtWidth, wrapParagraph } from '../screen/text-width.ts';
+import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans, wrapToLines } from '../screen/line.ts';
+import { splitAtWidth } from '../screen/text-width.ts';
 import { renderEntrySummary, renderEntryText, shouldShowAsText } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
+import type { EntryEffect } from './history-loader.ts';
 import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
-import { formatPaddedHex, isSameRow, renderDamage } from './list-view.ts';
+import { findRow, isSameRow, renderDamage } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
@@ -38,18 +39,15 @@ export function renderDetailPane(
   { bytes, entryEffect }: Pick<InspectorData, 'bytes' | 'entryEffect'>,
   { rows, columns }: PaneSize,
 ): DetailPane {
-  if (log.rowCount === 0) return { title: 'nothing here', ...EMPTY_DETAIL, lines: createBlankLines(rows) };
+  const blankPane = { lines: createBlankLines(rows), lineCount: 0, format: 'hex' } as const;
+  if (log.rowCount === 0) return { title: 'nothing here', ...blankPane };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
   const title = formatTitle(row);
-  if (bytes === undefined || !isSameRow(bytes.row, row))
-    return { title, ...EMPTY_DETAIL, lines: createBlankLines(rows) };
-  const {
-    headerLines,
-    body,
-    format = 'hex',
-  } = row.type === 'damage'
-    ? buildDamageDetail(row, bytes, { cursor: state.cursor, log, columns })
-    : buildEntryDetail(row, bytes, { ...state, entryEffect, columns });
+  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
+  const { headerLines, body, format } =
+    row.type === 'damage'
+      ? buildDamageDetail(row, bytes, describeNeighbours(log, state.cursor), columns)
+      : buildEntryDetail(row, bytes, entryEffect, state, columns);
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
   const shownHeader = headerLines.slice(firstLine, firstLine + rows);
@@ -59,13 +57,11 @@ export function renderDetailPane(
   return { title, lines: [...lines, ...createBlankLines(rows - lines.length)], lineCount, format };
 }
 
-const EMPTY_DETAIL = { lineCount: 0, format: 'hex' } as const;
-
 /** The content of the pane: header lines, then a hex dump or text. */
 interface DetailContent {
   readonly headerLines: readonly Line[];
   readonly body: LazyLines;
-  readonly format?: DetailFormat;
+  readonly format: DetailFormat;
 }
 
 /** Lines that are rendered only when they become visible. */
@@ -79,27 +75,20 @@ const SECRETS_MASKED_NOTE = 'Secrets are masked, so later bytes have other offse
 function buildEntryDetail(
   row: IndexedEntry,
   { bytes, earlierRecords = [] }: RowBytes,
-  {
-    chosenFormat,
-    areSecretsMasked,
-    pattern,
-    entryEffect,
-    columns,
-  }: Pick<InspectorState, 'chosenFormat' | 'areSecretsMasked' | 'pattern'> &
-    Pick<InspectorData, 'entryEffect'> &
-    Pick<PaneSize, 'columns'>,
+  entryEffect: EntryEffect | undefined,
+  { chosenFormat, areSecretsMasked, pattern }: InspectorState,
+  columns: number,
 ): DetailContent {
   const unmaskedEntry = decodeRowEntry({ row, bytes, earlierRecords });
   if (unmaskedEntry === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
-    return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes') };
+    return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes'), format: 'hex' };
   }
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, row.segment);
   const payload = decodeEntryPayload(entry);
   const isNative = entry.foreign === undefined;
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
-  const maskedNote =
-    entry === unmaskedEntry ? [] : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
+  const maskedNote = entry === unmaskedEntry ? [] : wrapToLines(SECRETS_MASKED_NOTE, columns, 'note');
   const effectLines = renderEntryEffect(entryEffect, columns);
   const payloadSummary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
   const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
@@ -122,23 +111,26 @@ function buildEntryDetail(
 function buildDamageDetail(
   row: IndexedDamage,
   { bytes }: RowBytes,
-  { cursor, log, columns }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: RowLookup },
+  neighbours: readonly string[],
+  columns: number,
 ): DetailContent {
-  const neighbours = [describeNeighbour('before', log, cursor - 1), describeNeighbour('after', log, cursor + 1)];
   const { text: description, style } = renderDamage(row);
-  const descriptionLines = wrapParagraph(description, columns).map((text) => line(text, style));
+  const descriptionLines = wrapToLines(description, columns, style);
   const truncationNote = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
   const range = `bytes ${row.offset}..${row.offset + row.length}${truncationNote}`;
   return {
     headerLines: [...descriptionLines, ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns)],
     body: createHexBody(bytes, row.offset, columns, 'bytes'),
+    format: 'hex',
   };
 }
 
-function describeNeighbour(side: 'before' | 'after', log: RowLookup, rowNumber: number): string {
-  const row = rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
-  if (row === undefined) return `${side} it: nothing`;
-  return row.type === 'entry' ? `${side} it: index ${row.index}, term ${row.term}` : `${side} it: ${row.kind}`;
+function describeNeighbours(log: RowLookup, rowNumber: number): readonly string[] {
+  const describe = (row: IndexedRow | undefined) => {
+    if (row === undefined) return 'nothing';
+    return row.type === 'entry' ? `index ${row.index}, term ${row.term}` : row.kind;
+  };
+  return [`before it: ${describe(findRow(log, rowNumber - 1))}`, `after it: ${describe(findRow(log, rowNumber + 1))}`];
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */
@@ -164,15 +156,6 @@ function renderForeignFields(row: IndexedEntry, { size, crc, foreign }: RowEntry
   ];
   const overwritten = line('overwritten: a later entry of this log has replaced it', 'note');
   return [...wrapSpans(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];
-}
-
-/** Creates a hex dump. With the layout `frame`, the header fields are coloured; with `bytes`, nothing is. */
-function createHexBody(bytes: Uint8Array, offset: number, columns: number, layout: 'frame' | 'bytes'): LazyLines {
-  const options = { offset, columns, isFrame: layout === 'frame' };
-  return {
-    lineCount: countHexLines(bytes, options),
-    renderRange: (from, to) => renderHexLines(bytes, options, { from, to }),
-  };
 }
 
 function createTextBody(text: readonly string[], footer: readonly Line[], pattern: string | undefined): LazyLines {
@@ -207,59 +190,31 @@ const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
   [FRAME_FIELD_OFFSETS.crc, 'crc'],
 ];
 
-export interface HexDumpOptions {
-  /** The offset of the first byte in the file. */
-  readonly offset: number;
-  readonly columns: number;
-  /** Whether the bytes are a native frame, whose fields get different colours. */
-  readonly isFrame: boolean;
-}
-
-function countHexLines(bytes: Uint8Array, options: HexDumpOptions): number {
-  return Math.ceil(bytes.length / chooseBytesPerLine(options));
-}
-
-/** Renders lines `from` (inclusive) to `to` (exclusive) of a hex dump with offsets and ASCII text. */
-function renderHexLines(
-  bytes: Uint8Array,
-  options: HexDumpOptions,
-  { from, to }: { readonly from: number; readonly to: number },
-): readonly Line[] {
-  const bytesPerLine = chooseBytesPerLine(options);
-  const lines: Line[] = [];
-  for (let lineNumber = from; lineNumber < to && lineNumber * bytesPerLine < bytes.length; lineNumber++) {
-    const lineOffset = lineNumber * bytesPerLine;
-    lines.push(
-      renderHexLine(bytes.subarray(lineOffset, lineOffset + bytesPerLine), { lineOffset, bytesPerLine, options }),
-    );
-  }
-  return lines;
-}
-
-function renderHexLine(
-  bytes: Uint8Array,
-  {
-    lineOffset,
-    bytesPerLine,
-    options,
-  }: { readonly lineOffset: number; readonly bytesPerLine: number; readonly options: HexDumpOptions },
-): Line {
-  const hexSpans: Span[] = [];
-  const asciiSpans: Span[] = [];
-  bytes.forEach((byte, i) => {
-    const style = options.isFrame ? getFieldStyle(lineOffset + i) : 'plain';
-    const gap = i === bytesPerLine / 2 - 1 ? '  ' : ' ';
-    appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
-    appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
-  });
-  const missingByteCount = bytesPerLine - bytes.length;
-  const filler = ' '.repeat(3 * missingByteCount + (bytes.length < bytesPerLine / 2 ? 1 : 0));
-  return [
-    span(`${formatPaddedHex(options.offset + lineOffset)}  `, 'dim'),
-    ...hexSpans,
-    span(`${filler} `),
-    ...asciiSpans,
-  ];
+/**
+ * Creates a hex dump with ASCII text, of bytes that start at `fileOffset`. With the layout `frame`, the header fields
+ * are coloured; with `bytes`, nothing is.
+ */
+function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, layout: 'frame' | 'bytes'): LazyLines {
+  // Choose the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps.
+  const bytesPerLine = BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
+  const lineCount = Math.ceil(bytes.length / bytesPerLine);
+  const renderLine = (lineNumber: number): Line => {
+    const start = lineNumber * bytesPerLine;
+    const lineBytes = bytes.subarray(start, start + bytesPerLine);
+    const hexSpans: Span[] = [];
+    const asciiSpans: Span[] = [];
+    lineBytes.forEach((byte, i) => {
+      const style = layout === 'frame' ? getFieldStyle(start + i) : 'plain';
+      const gap = i === bytesPerLine / 2 - 1 ? '  ' : ' ';
+      appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
+      appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
+    });
+    const filler = ' '.repeat(3 * (bytesPerLine - lineBytes.length) + (lineBytes.length < bytesPerLine / 2 ? 1 : 0));
+    return [span(`${formatPaddedHex(fileOffset + start)}  `, 'dim'), ...hexSpans, span(`${filler} `), ...asciiSpans];
+  };
+  const renderRange = (from: number, to: number) =>
+    Array.from({ length: Math.min(to, lineCount) - from }, (_, i) => renderLine(from + i));
+  return { lineCount, renderRange };
 }
 
 /** Appends text, merging it into the last span if the style is the same: fewer spans draw faster. */
@@ -273,7 +228,6 @@ function getFieldStyle(frameOffset: number): Style {
   return FIELD_STYLES.find(([from]) => frameOffset >= from)?.[1] ?? 'plain';
 }
 
-/** Chooses the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps. */
-function chooseBytesPerLine({ columns }: HexDumpOptions): number {
-  return BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
+function formatPaddedHex(value: number, digits = 8): string {
+  return value.toString(16).padStart(digits, '0');
 }

@@ -12,7 +12,7 @@ import {
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
-import { isSameRow } from './list-view.ts';
+import { findRow, isSameRow } from './list-view.ts';
 
 /** A key that an entry tries to change, and the name of the operation. */
 export interface KeyOperation {
@@ -67,7 +67,7 @@ export class EntryEffectLoader {
 
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
-    const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
+    const row = findRow(this.#log, rowCount);
     if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
   };
 
@@ -82,7 +82,7 @@ export class EntryEffectLoader {
     const { detailRows, detailColumns } = computeInspectorLayout(state);
     const isShown = detailRows > 0 && detailColumns > 0;
     if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
-    const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
+    const row = findRow(this.#log, state.cursor);
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#decodePayload(bytes);
     const operations = payload === undefined ? [] : listKeyOperations(payload);

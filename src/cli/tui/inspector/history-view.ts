@@ -9,7 +9,7 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans } from '../screen/line.ts';
+import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans, wrapToLines } from '../screen/line.ts';
 import { measureText, truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
 import type { EntryEffect } from './history-loader.ts';
 
@@ -36,7 +36,7 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
       // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
       return { summaryLines: [...keyLabelLines, line(LOADING_TEXT, 'dim'), EMPTY_LINE], diffLines: [] };
     case 'refused': {
-      const reason = wrapParagraph(history.reason, columns).map((text) => line(text, 'note'));
+      const reason = wrapToLines(history.reason, columns, 'note');
       return { summaryLines: [...keyLabelLines, ...reason], diffLines: [] };
     }
     // The key's history has been loaded.
@@ -92,23 +92,14 @@ function renderNeighbourChanges(
     resumedAtIndex === undefined
       ? 'no earlier change in the log'
       : `unknown before index ${resumedAtIndex}: entries are missing`;
-  const describeNeighbour = (
-    name: string,
-    other: KeyChange | undefined,
-    [textIfNone, direction]: readonly [string, string],
-  ) => {
+  const describeNeighbour = (name: string, other: KeyChange | undefined, textIfNone: string, direction: string) => {
     if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : textIfNone;
     const interval = change === undefined ? undefined : formatTimeBetween(change, other);
     return `${name}: index ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
   };
-  const pieces = [
-    describeNeighbour('previous change (C)', previous, [noEarlierText, 'before']),
-    describeNeighbour('next (c)', next, ['no later change', 'after']),
-  ];
-  return wrapSpans(
-    pieces.map((text) => span(text, 'dim')),
-    columns,
-  );
+  const previousText = describeNeighbour('previous change (C)', previous, noEarlierText, 'before');
+  const nextText = describeNeighbour('next (c)', next, 'no later change', 'after');
+  return wrapSpans([span(previousText, 'dim'), span(nextText, 'dim')], columns);
 }
 
 /**

@@ -4,7 +4,7 @@
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
-import type { Key } from '../screen/keys.ts';
+import { getKeyName, type Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import {
@@ -22,7 +22,6 @@ import {
 } from './inspector-state.ts';
 import { buildInspectorHelp } from './inspector-view.ts';
 import {
-  handleNavigationKey,
   jumpIfFound,
   jumpRememberingOrigin,
   jumpToEnd,
@@ -57,17 +56,16 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
       return state.filter?.id === event.id ? handleFilterProgress(state, state.filter, event, log) : state;
     case 'filter-refused':
       return state.filter?.id === event.id ? { ...state, filter: undefined, message: event.reason } : state;
-    // Background work has a message for the status line.
     case 'message-shown':
       return { ...state, message: event.message };
-    case 'failed':
+    case 'read-failed':
       return { ...state, readError: event.reason };
     case 'drawn':
       // Scrolling by 0 clamps the position to the new length of the detail pane.
       return scrollDetail({ ...state, screenMetrics: event.screenMetrics }, 0);
     case 'jump-target-found':
       return completeKeyChangeJump(state, event.indexOrMessage, log);
-    case 'search-at':
+    case 'search-progress':
       return state.search?.id === event.id ? { ...state, search: { ...state.search, reachedRow: event.row } } : state;
     case 'search-ended':
       return handleSearchEnded(state, event, log);
@@ -85,10 +83,7 @@ function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup)
 function handleFilterProgress(
   state: InspectorState,
   filter: ListFilter,
-  {
-    insertedAboveCount,
-    scannedFraction,
-  }: Pick<Extract<InspectorEvent, { readonly type: 'filter-progress' }>, 'insertedAboveCount' | 'scannedFraction'>,
+  { insertedAboveCount, scannedFraction }: Extract<InspectorEvent, { readonly type: 'filter-progress' }>,
   log: RowLookup,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
@@ -150,14 +145,6 @@ function describeNoMatch(search: RunningSearch): string {
 
 const HALF_PAGE = 0.5;
 
-/** How many pages each key scrolls, as in `less`. */
-const PAGES_BY_KEY: ReadonlyMap<string, number> = new Map([
-  [' ', 1],
-  ['b', -1],
-  ['d', HALF_PAGE],
-  ['u', -HALF_PAGE],
-]);
-
 function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
@@ -166,78 +153,82 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
     const { size } = state;
     return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
   }
-  const sequenceState = handleKeySequence(state, key, log);
-  return sequenceState ?? handleSingleKey({ ...state, pendingKeys: '' }, key, log);
+  const withoutPendingKeys = { ...state, pendingKeys: '' };
+  return (
+    handleKeySequence(state, key, log) ??
+    handleMovementKey(withoutPendingKeys, key, log) ??
+    handleCommandKey(withoutPendingKeys, key, log)
+  );
 }
 
-function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+/** Handles the keys that move the cursor or scroll, mostly those of `less`. Returns undefined for any other key. */
+function handleMovementKey(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
+  const { cursor } = state;
+  const ctrlLetter = key.type === 'text' ? undefined : key.ctrlLetter;
   const { pane, listRows, detailRows } = computeInspectorLayout(state);
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
     const rowDelta = Math.sign(pages) * rows;
-    return pane === 'detail' ? scrollDetail(state, rowDelta) : moveCursor(state, state.cursor + rowDelta, log);
+    return pane === 'detail' ? scrollDetail(state, rowDelta) : moveCursor(state, cursor + rowDelta, log);
   };
-  switch (key.type) {
-    case 'text': {
-      const pages = PAGES_BY_KEY.get(key.character);
-      return pages === undefined ? handleCharacterKey(state, key.character, log) : scrollPages(pages);
-    }
-    case 'up':
-      return moveCursor(state, state.cursor - 1, log);
+  const yetSuffix = areRowsLoaded(state) ? '' : ' yet';
+  switch (getKeyName(key)) {
+    case 'j':
     case 'down':
-      return moveCursor(state, state.cursor + 1, log);
+      return moveCursor(state, cursor + 1, log);
+    case 'k':
+    case 'up':
+      return moveCursor(state, cursor - 1, log);
+    case 'b':
     case 'page-up':
-      return scrollPages(key.ctrlLetter === 'U' ? -HALF_PAGE : -1);
+      return scrollPages(ctrlLetter === 'U' ? -HALF_PAGE : -1);
+    case ' ':
     case 'page-down':
-      return scrollPages(key.ctrlLetter === 'D' ? HALF_PAGE : 1);
+      return scrollPages(ctrlLetter === 'D' ? HALF_PAGE : 1);
+    case 'u':
+      return scrollPages(-HALF_PAGE);
+    case 'd':
+      return scrollPages(HALF_PAGE);
+    case '<':
+    case 'g':
     case 'home':
       return jumpRememberingOrigin(state, 0, log);
+    case '>':
+    case 'G':
     case 'end':
       return jumpToEnd(state, log);
-    case 'enter':
-      return scrollToCursor({ ...state, pane: getNextPane(state), detailTop: 0 }, log);
-    case 'escape':
-      return {
-        ...state,
-        search: undefined,
-        pendingJump: undefined,
-        // Esc cancels the filter's scan if it is still running. The filter itself stays.
-        filter: state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined },
-      };
     case 'left':
       return scrollHorizontally(state, -1);
     case 'right':
       return scrollHorizontally(state, 1);
-    case 'interrupt':
-    case 'backspace':
-    case 'delete':
-    case 'edit':
-    case 'redraw':
-    case 'suspend':
-      return state;
-    default:
-      return assertNever(key, 'key');
-  }
-}
-
-function handleCharacterKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
-  switch (character) {
-    case 'q':
-      return { ...state, exitReason: 'quit' };
-    case 'j':
-      return moveCursor(state, state.cursor + 1, log);
-    case 'k':
-      return moveCursor(state, state.cursor - 1, log);
-    case '<':
-    case 'g':
-      return jumpRememberingOrigin(state, 0, log);
-    case '>':
-    case 'G':
-      return jumpToEnd(state, log);
     case 'J':
       return scrollDetail(state, 1);
     case 'K':
       return scrollDetail(state, -1);
+    case 'e':
+      return jumpIfFound(state, log.findNextDamage(cursor), `No damage after this row${yetSuffix}.`, log);
+    case 'E':
+      return jumpIfFound(state, log.findPreviousDamage(cursor), 'No damage before this row.', log);
+    case 't':
+      return jumpIfFound(state, log.findNextTermChange(cursor), `No new term after this row${yetSuffix}.`, log);
+    case 'T':
+      return jumpIfFound(state, log.findPreviousTermChange(cursor), 'No new term before this row.', log);
+    default:
+      return undefined;
+  }
+}
+
+function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+  switch (getKeyName(key)) {
+    case 'q':
+      return { ...state, exitReason: 'quit' };
+    case 'enter':
+      return scrollToCursor({ ...state, pane: getNextPane(state), detailTop: 0 }, log);
+    case 'escape': {
+      // Esc cancels the filter's scan if it is still running. The filter itself stays.
+      const filter = state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined };
+      return { ...state, search: undefined, pendingJump: undefined, filter };
+    }
     case ':':
       return { ...state, prompt: { type: 'index', text: '' } };
     case '@':
@@ -268,8 +259,15 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     case 'h':
     case '?':
       return { ...state, helpTop: 0 };
+    // Follows a growing log, like `tail -f`.
+    case 'F':
+    case 'f':
+      return state.isFollowing
+        ? { ...state, isFollowing: false }
+        : { ...jumpRememberingOrigin(state, log.rowCount - 1, log), isFollowing: true };
     default:
-      return handleNavigationKey(state, character, log);
+      if (key.type !== 'text') return state;
+      return { ...state, message: `Unknown key ${JSON.stringify(key.character)}. Press ? for help.` };
   }
 }
 
@@ -281,21 +279,22 @@ function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
     const withoutKvState = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
     return scrollToCursor({ ...withoutKvState, detailTop: 0 }, log);
   }
-  const paneWithDetail = computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
   const withKvState = { ...state, stateView: { paneBefore: isLowerPaneVisible ? undefined : pane } };
-  return scrollToCursor({ ...withKvState, pane: isLowerPaneVisible ? pane : paneWithDetail, detailTop: 0 }, log);
+  return scrollToCursor(
+    { ...withKvState, pane: isLowerPaneVisible ? pane : choosePaneWithDetail(state), detailTop: 0 },
+    log,
+  );
 }
 
 /** Returns the layout that Enter cycles to: split (if it fits), detail, list. */
 function getNextPane(state: InspectorState): PaneMode {
-  switch (computeInspectorLayout(state).pane) {
-    case 'split':
-      return 'detail';
-    case 'detail':
-      return 'list';
-    case 'list':
-      return computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
-  }
+  const { pane } = computeInspectorLayout(state);
+  if (pane === 'list') return choosePaneWithDetail(state);
+  return pane === 'split' ? 'detail' : 'list';
+}
+
+function choosePaneWithDetail(state: InspectorState): PaneMode {
+  return computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
 }
 
 /** Scrolls the command column by half a screen, as `less` does, but not past the end of the longest command. */
@@ -328,11 +327,8 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   // From here on, `pendingKeys` holds digits.
   if (character === 'G' || character === 'g') return jumpToIndex(withoutPendingKeys, BigInt(pendingKeys), log);
   if (character !== '%') return undefined;
-  return jumpRememberingOrigin(
-    withoutPendingKeys,
-    Math.floor((log.rowCount * Math.min(100, Number(pendingKeys))) / 100),
-    log,
-  );
+  const percent = Math.min(100, Number(pendingKeys));
+  return jumpRememberingOrigin(withoutPendingKeys, Math.floor((log.rowCount * percent) / 100), log);
 }
 
 /** Marks the selected row. `m` sets the unnamed mark (`name` is empty); a following letter makes it a named one. */
@@ -355,11 +351,8 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
   if (key.type !== 'enter') return { ...state, prompt: editPrompt(prompt, key, state.promptHistory) };
   const isJump = prompt.type === 'index' || prompt.type === 'offset';
   if (prompt.text === '' && isJump) return withoutPrompt;
-  return submitPrompt(
-    { ...withoutPrompt, promptHistory: addToPromptHistory(state.promptHistory, prompt) },
-    prompt,
-    log,
-  );
+  const promptHistory = addToPromptHistory(state.promptHistory, prompt);
+  return submitPrompt({ ...withoutPrompt, promptHistory }, prompt, log);
 }
 
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {

@@ -5,7 +5,7 @@ import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
-import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/line.ts';
+import type { TerminalSize } from '../screen/line.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
 export type PaneMode = 'split' | 'detail' | 'list';
@@ -112,8 +112,7 @@ export type InspectorEvent =
   | { readonly type: 'indexed'; readonly progress: IndexerProgress | undefined }
   // Background work has a message for the status line.
   | { readonly type: 'message-shown'; readonly message: string }
-  // Reading the log failed.
-  | { readonly type: 'failed'; readonly reason: string }
+  | { readonly type: 'read-failed'; readonly reason: string }
   | { readonly type: 'drawn'; readonly screenMetrics: ScreenMetrics }
   /** The target of a pending `KeyChangeJump` is known: its log index, or a message if there is none. */
   | { readonly type: 'jump-target-found'; readonly indexOrMessage: bigint | string }
@@ -128,8 +127,7 @@ export type InspectorEvent =
     }
   // The filter's pattern is invalid, or its scan failed.
   | { readonly type: 'filter-refused'; readonly id: number; readonly reason: string }
-  // A search has progressed to `row`.
-  | { readonly type: 'search-at'; readonly id: number; readonly row: number }
+  | { readonly type: 'search-progress'; readonly id: number; readonly row: number }
   | { readonly type: 'search-ended'; readonly id: number; readonly outcome: SearchOutcome };
 
 export type SearchOutcome =
@@ -183,7 +181,6 @@ type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
 /** The sizes of the parts of the screen, in terminal rows and columns. */
 export interface InspectorLayout {
-  readonly isTooSmall: boolean;
   readonly listRows: number;
   readonly detailRows: number;
   readonly detailColumns: number;
@@ -206,19 +203,18 @@ const SIDE_BY_SIDE_COLUMNS_MIN = 80;
 const KV_WIDTH_FRACTION = 0.42;
 
 export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
-  const isTooSmall = size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows;
   const bodyRows = Math.max(1, size.rows - FIXED_ROWS);
   const visiblePane = pane === 'split' && bodyRows < SPLIT_ROWS_MIN ? 'list' : pane;
   const columns = splitColumns(size.columns, stateView !== undefined);
   switch (visiblePane) {
     case 'list':
-      return { isTooSmall, pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
+      return { pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
     case 'detail':
-      return { isTooSmall, pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
+      return { pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
     case 'split': {
       // One row between the panes holds the heading of the detail pane.
       const detailRows = Math.floor((bodyRows - 1) / 2);
-      return { isTooSmall, pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
+      return { pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
     }
     default:
       return assertNever(visiblePane, 'pane');

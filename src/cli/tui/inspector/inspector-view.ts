@@ -3,21 +3,22 @@
 
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
 import {
   EMPTY_LINE,
   fitLines,
+  isTooSmall,
   justifyLine,
   type Line,
   line,
   span,
-  TERMINAL_SIZE_MIN,
   type TerminalSize,
+  TOO_SMALL_LINE,
+  wrapToLines,
 } from '../screen/line.ts';
 import { buildHelpPage, type Page, renderPage } from '../screen/page-view.ts';
-import { measureText, wrapParagraph } from '../screen/text-width.ts';
+import { measureText } from '../screen/text-width.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
@@ -25,7 +26,7 @@ import {
   type RunningSearch,
   type ScreenMetrics,
 } from './inspector-state.ts';
-import { renderEntryList } from './list-view.ts';
+import { formatCountWithNoun, renderEntryList } from './list-view.ts';
 import { renderLowerPane } from './lower-view.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
@@ -40,12 +41,7 @@ export function renderInspectorScreen(state: InspectorState, data: InspectorData
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
   const layout = computeInspectorLayout(state);
-  if (layout.isTooSmall)
-    return fitLines(
-      [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)],
-      lineCount,
-      size.columns,
-    );
+  if (isTooSmall(size)) return fitLines([TOO_SMALL_LINE], lineCount, size.columns);
   if (state.helpTop !== undefined)
     return fitLines(renderPage(buildInspectorHelp(size), size, state.helpTop), lineCount, size.columns);
   const lines = [renderTitle(state, data)];
@@ -156,10 +152,6 @@ function formatEntryCount(
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
 
-function formatCountWithNoun(count: number, singular: string, plural: string): string {
-  return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
-}
-
 /** Returns no lines if an entry matches or there is no filter. */
 function renderNoMatchNote(
   state: InspectorState,
@@ -172,9 +164,7 @@ function renderNoMatchNote(
   const rangeSuffix = !hasPromptFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
   const advice = hasPromptFilter ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
-  return [summary, `To see all entries, ${advice}`].flatMap((text) =>
-    wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
-  );
+  return [summary, `To see all entries, ${advice}`].flatMap((text) => wrapToLines(text, columns, 'note'));
 }
 
 /** The minimap alternates between these shades at each new term. */

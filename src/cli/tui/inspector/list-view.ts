@@ -10,7 +10,7 @@ import type {
 } from '../../../inspect/browse/row-index.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
-import { pluralize } from '../../../lib/text/pluralize.ts';
+import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import {
   dropLeadingColumns,
@@ -85,6 +85,7 @@ const SIZE_COLUMN: Column = {
   // A command is no larger than its log file (estimated by the largest offset) or than the format allows.
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
+
 /** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
 function chooseColumns({ size, screenMetrics }: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
   // There is no checksum column: a bad checksum is listed as damage, and the detail pane shows the value.
@@ -96,8 +97,6 @@ function chooseColumns({ size, screenMetrics }: Pick<InspectorState, 'size' | 's
 }
 
 const COLUMN_GAP = '  ';
-/** The width of the `>` marker, which shows the selected row even without colour. */
-const MARKER_COLUMNS = 1;
 
 /** Renders the heading and the visible rows, without the minimap. */
 export function renderEntryList(
@@ -132,6 +131,7 @@ export function renderEntryList(
   const markedRows = new Set(state.marks.values());
   const lines = visibleRows.map(({ number, row, content }, position): Line => {
     const isSelected = number === state.cursor;
+    // `>` shows the selected row even without colour.
     const marker = span(
       isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ',
       isSelected ? 'bold' : 'plain',
@@ -145,11 +145,7 @@ export function renderEntryList(
     return [marker, ...(isSelected ? cells.map(highlightSelected) : cells), ...(previews[position] ?? [])];
   });
   const blankLines = Array.from({ length: height - visibleCount }, () => EMPTY_LINE);
-  return [
-    [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(formatCommandTitle(state), 'heading')],
-    ...lines,
-    ...blankLines,
-  ];
+  return [[span(' '), ...heading, span(formatCommandTitle(state), 'heading')], ...lines, ...blankLines];
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
@@ -164,8 +160,14 @@ export function renderDamage(damage: IndexedDamage): Span {
   return isPreallocated(damage) ? span(description, 'dim') : span(`!! ${description}`, fatal ? 'fatal' : 'note');
 }
 
-export function formatPaddedHex(value: number, digits = 8): string {
-  return value.toString(16).padStart(digits, '0');
+/** Like `pluralize`, but with thousands separators. */
+export function formatCountWithNoun(count: number, singular: string, plural?: string): string {
+  return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
+}
+
+/** Returns the row with this number, or undefined if the number is out of range. */
+export function findRow(log: RowLookup, rowNumber: number): IndexedRow | undefined {
+  return rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
 }
 
 export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {

@@ -2,12 +2,11 @@ import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import type { StateExcerpt } from '../../../inspect/replay/undoable-state.ts';
 import { assertNever } from '../../../lib/assert.ts';
-import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine } from '../screen/line.ts';
-import { wrapParagraph } from '../screen/text-width.ts';
+import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine, wrapToLines } from '../screen/line.ts';
 import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.ts';
 import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
+import { formatCountWithNoun } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 /** The pane below the list: the selected row's detail, the key-value state after that entry, or both. */
@@ -26,12 +25,8 @@ export function renderLowerPane(state: InspectorState, { log, bytes, entryEffect
   if (kvPane !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
     const lines = Array.from({ length: rows }, (_, i) => kvPane.lines[i] ?? EMPTY_LINE);
-    return {
-      ...kvPane,
-      lines,
-      format: state.screenMetrics.detailFormat,
-      heading: line(formatHeading(kvPane.title, kvColumns), 'dim'),
-    };
+    const heading = line(formatHeading(kvPane.title, kvColumns), 'dim');
+    return { heading, lines, lineCount: kvPane.lineCount, format: state.screenMetrics.detailFormat };
   }
   const detail = renderDetailPane(state, log, { bytes, entryEffect }, { rows, columns: detailColumns });
   const detailHeading = formatHeading(detail.title, detailColumns);
@@ -96,21 +91,15 @@ function renderKvContents(
   const noChangeText =
     // Locks are listed like keys, so `locks.keyCount` is 0 if no lock is held.
     locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
-  const summaryLines = wrapParagraph(
-    changeDescriptions.length === 0 ? noChangeText : `${countPrefix}${changeDescriptions.join('; ')}`,
-    columns,
-  )
-    .slice(0, CHANGE_LINES_MAX)
-    .map((text) => line(text, changeDescriptions.length === 0 ? 'dim' : 'note'));
+  const summary =
+    changeDescriptions.length === 0
+      ? wrapToLines(noChangeText, columns, 'dim')
+      : wrapToLines(`${countPrefix}${changeDescriptions.join('; ')}`, columns, 'note');
+  const summaryLines = summary.slice(0, CHANGE_LINES_MAX);
   const itemLines = [...renderKeyValueLines(locks, ': '), ...renderKeyValueLines({ items, changes }, ' = ')];
   const omittedKeyCount = keyCount - items.length;
   if (omittedKeyCount > 0)
-    itemLines.push(
-      line(
-        `${omittedKeyCount.toLocaleString('en')} more ${pluralizeNoun(omittedKeyCount, 'key')}: raft log state prints all`,
-        'dim',
-      ),
-    );
+    itemLines.push(line(`${formatCountWithNoun(omittedKeyCount, 'more key')}: raft log state prints all`, 'dim'));
   const bodyRows = Math.max(1, rows - summaryLines.length);
   const changedLine =
     firstChange === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= firstChange.key);
@@ -118,7 +107,7 @@ function renderKvContents(
   const initialTop = Math.min(Math.max(0, changedLine - CONTEXT_KEY_COUNT), topMax);
   const firstLine = Math.min(initialTop + top, topMax);
   return {
-    title: `after index ${index}: ${keyCount.toLocaleString('en')} ${pluralizeNoun(keyCount, 'key')}`,
+    title: `after index ${index}: ${formatCountWithNoun(keyCount, 'key')}`,
     lines: [...summaryLines, ...itemLines.slice(firstLine, firstLine + bodyRows)],
     lineCount: summaryLines.length + itemLines.length - initialTop,
   };
@@ -149,6 +138,6 @@ function describeKeyChange({ key, before, after }: ReplayedChange): string {
 }
 
 function renderMessagePane(title: string, text: string, columns: number): KvPane {
-  const lines = wrapParagraph(text, columns).map((piece) => line(piece, 'note'));
+  const lines = wrapToLines(text, columns, 'note');
   return { title, lines, lineCount: lines.length };
 }

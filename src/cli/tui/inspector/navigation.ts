@@ -4,29 +4,6 @@
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/** Handles the keys that jump to damage or to a new term, and `f`, which follows a growing log like `tail -f`. */
-export function handleNavigationKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
-  const { cursor } = state;
-  const yetSuffix = areRowsLoaded(state) ? '' : ' yet';
-  switch (character) {
-    case 'e':
-      return jumpIfFound(state, log.findNextDamage(cursor), `No damage after this row${yetSuffix}.`, log);
-    case 'E':
-      return jumpIfFound(state, log.findPreviousDamage(cursor), 'No damage before this row.', log);
-    case 't':
-      return jumpIfFound(state, log.findNextTermChange(cursor), `No new term after this row${yetSuffix}.`, log);
-    case 'T':
-      return jumpIfFound(state, log.findPreviousTermChange(cursor), 'No new term before this row.', log);
-    case 'F':
-    case 'f':
-      return state.isFollowing
-        ? { ...state, isFollowing: false }
-        : { ...jumpRememberingOrigin(state, log.rowCount - 1, log), isFollowing: true };
-    default:
-      return { ...state, message: `Unknown key ${JSON.stringify(character)}. Press ? for help.` };
-  }
-}
-
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
 export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup): InspectorState {
   const nearest = log.findRowByIndex(index);

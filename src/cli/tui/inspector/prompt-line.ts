@@ -5,6 +5,8 @@ import { type Line, line, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 import type { InspectorState, Prompt } from './inspector-state.ts';
 
+type PromptHistory = InspectorState['promptHistory'];
+
 const PROMPT_SYMBOLS: Readonly<Record<Prompt['type'], string>> = { index: ':', offset: '@', search: '/', filter: '&' };
 
 const HISTORY_LINES_MAX = 100;
@@ -22,22 +24,19 @@ export function renderPrompt({ type, text, cursorOffset = text.length }: Prompt,
   ];
 }
 
-export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['promptHistory']): Prompt {
+export function editPrompt(prompt: Prompt, key: Key, history: PromptHistory): Prompt {
   const { text, cursorOffset = text.length } = prompt;
   const [before, after] = [text.slice(0, cursorOffset), text.slice(cursorOffset)];
-  const [previousCharLength, nextCharLength] = [
-    (Array.from(before).at(-1) ?? '').length,
-    (Array.from(after)[0] ?? '').length,
-  ];
+  const previousCharLength = (Array.from(before).at(-1) ?? '').length;
+  const nextCharLength = (Array.from(after)[0] ?? '').length;
   const withCursorBetween = (start: string, end: string): Prompt => ({
     type: prompt.type,
     text: start + end,
     cursorOffset: start.length,
   });
+  if (key.type === 'text') return withCursorBetween(before + key.character, after);
   // A capital letter stands for Ctrl with that letter: `'H'` is Ctrl-H.
-  switch (key.type === 'text' ? 'text' : (key.ctrlLetter ?? key.type)) {
-    case 'text':
-      return key.type === 'text' ? withCursorBetween(before + key.character, after) : prompt;
+  switch (key.ctrlLetter ?? key.type) {
     case 'backspace':
     case 'H':
       return withCursorBetween(before.slice(0, cursorOffset - previousCharLength), after);
@@ -74,7 +73,7 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['pr
 }
 
 /** Moves to an older (1) or newer (-1) input. Searches and filters share their history. */
-function browseHistory(prompt: Prompt, direction: 1 | -1, history: InspectorState['promptHistory']): Prompt {
+function browseHistory(prompt: Prompt, direction: 1 | -1, history: PromptHistory): Prompt {
   const { type, historyPosition = { steps: 0, text: prompt.text } } = prompt;
   const isPattern = (each: Prompt['type']) => each === 'search' || each === 'filter';
   const relevantHistory = history.filter((each) => each.type === type || (isPattern(type) && isPattern(each.type)));
@@ -87,10 +86,7 @@ function browseHistory(prompt: Prompt, direction: 1 | -1, history: InspectorStat
 }
 
 /** Returns the history with the prompt's text in front, without duplicates. */
-export function addToPromptHistory(
-  history: InspectorState['promptHistory'],
-  { type, text }: Prompt,
-): InspectorState['promptHistory'] {
+export function addToPromptHistory(history: PromptHistory, { type, text }: Prompt): PromptHistory {
   if (text === '') return history;
   const others = history.filter((each) => each.text !== text || each.type !== type);
   return [{ type, text }, ...others].slice(0, HISTORY_LINES_MAX);

@@ -91,12 +91,8 @@ export class RowFilter {
         while (isPaused() && !signal.aborted) await sleep(PROGRESS_INTERVAL_MS, signal);
         if (signal.aborted) return;
         const insertedAboveCount = filteredRows.applyScan(matches);
-        dispatch({
-          type: 'filter-progress',
-          id,
-          insertedAboveCount,
-          scannedFraction: filteredRows.isFullyScanned ? undefined : filteredRows.scannedFraction,
-        });
+        const scannedFraction = filteredRows.isFullyScanned ? undefined : filteredRows.scannedFraction;
+        dispatch({ type: 'filter-progress', id, insertedAboveCount, scannedFraction });
       } while (!filteredRows.isFullyScanned);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;

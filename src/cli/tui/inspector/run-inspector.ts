@@ -27,6 +27,7 @@ import {
   type TimeSearch,
 } from './inspector-state.ts';
 import { measureScreen, renderInspectorScreen } from './inspector-view.ts';
+import { findRow } from './list-view.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { KvStateLoader } from './state-loader.ts';
@@ -69,7 +70,7 @@ class Inspector {
   #state: InspectorState;
   #screenContent: ScreenContent = { rowContents: [], bytes: undefined };
   #isReading = false;
-  #activeSearch: { readonly search: RunningSearch; readonly abortController: AbortController } | undefined;
+  #activeSearch: { readonly id: number; readonly abortController: AbortController } | undefined;
 
   constructor(request: InspectRequest) {
     this.#request = request;
@@ -82,7 +83,7 @@ class Inspector {
     const { writer, isFollowing, areSecretsMasked } = request;
     this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
-      ...(writer === undefined ? {} : { writer }),
+      writer,
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.rows, {
@@ -149,12 +150,7 @@ class Inspector {
     const { copyRequestCount } = this.#state;
     this.#reduce(event);
     if (this.#state.copyRequestCount > copyRequestCount) this.#copySelectedRow();
-    for (
-      let filterEvent = this.#filter.sync(this.#state);
-      filterEvent !== undefined;
-      filterEvent = this.#filter.sync(this.#state)
-    )
-      this.#reduce(filterEvent);
+    this.#syncFilter();
     if (this.#state.exitReason !== undefined) this.#screen.finish(this.#state.exitReason);
     this.#syncSearch();
     await this.#readAndDraw();
@@ -164,10 +160,18 @@ class Inspector {
     this.#state = reduceInspector(this.#state, event, this.#filter.rows);
   }
 
+  /** Applies the filter that the state requests. Its event changes the state, so repeat until there is none. */
+  #syncFilter(): void {
+    const event = this.#filter.sync(this.#state);
+    if (event === undefined) return;
+    this.#reduce(event);
+    this.#syncFilter();
+  }
+
   #copySelectedRow(): void {
-    const { rows } = this.#filter;
-    if (this.#state.cursor >= rows.rowCount) return;
-    readClipboardText(rows.getRow(this.#state.cursor), this.#state).then(
+    const row = findRow(this.#filter.rows, this.#state.cursor);
+    if (row === undefined) return;
+    readClipboardText(row, this.#state).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
         this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied) });
@@ -182,15 +186,13 @@ class Inspector {
     this.#isReading = true;
     const drawTimer = setTimeout(() => this.#redraw(), PARTIAL_DRAW_DELAY_MS);
     try {
-      for (
-        let lastReadState: InspectorState | undefined;
-        lastReadState !== this.#state && !this.#abortController.signal.aborted;
-      ) {
+      let lastReadState: InspectorState | undefined;
+      while (lastReadState !== this.#state && !this.#abortController.signal.aborted) {
         lastReadState = this.#state;
         this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows);
       }
     } catch (error) {
-      this.#reduce({ type: 'failed', reason: toRaftError(error).message });
+      this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });
     } finally {
       this.#isReading = false;
       clearTimeout(drawTimer);
@@ -212,12 +214,12 @@ class Inspector {
   /** Starts the search that the state requests, and cancels the previous one. */
   #syncSearch(): void {
     const { search } = this.#state;
-    if (search?.id === this.#activeSearch?.search.id) return;
+    if (search?.id === this.#activeSearch?.id) return;
     this.#activeSearch?.abortController.abort();
     this.#activeSearch = undefined;
     if (search === undefined) return;
     const abortController = new AbortController();
-    this.#activeSearch = { search, abortController };
+    this.#activeSearch = { id: search.id, abortController };
     this.#runSearch(search, abortController.signal).catch(this.#screen.fail);
   }
 
@@ -227,7 +229,7 @@ class Inspector {
     const onProgress = (row: number) => {
       if (signal.aborted || performance.now() - lastReportAtMs < SEARCH_PROGRESS_INTERVAL_MS) return;
       lastReportAtMs = performance.now();
-      this.#dispatch({ type: 'search-at', id, row });
+      this.#dispatch({ type: 'search-progress', id, row });
     };
     try {
       const match =
@@ -280,7 +282,7 @@ export async function keepIndexed(
       // The error may be transient, such as a renamed file, so report it and keep polling.
       if (!(error instanceof RaftError)) throw error;
       didLastUpdateFail = true;
-      await onEvent({ type: 'failed', reason: error.message });
+      await onEvent({ type: 'read-failed', reason: error.message });
     }
     await sleep(pollMs, signal);
   }

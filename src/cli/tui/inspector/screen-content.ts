@@ -11,6 +11,7 @@ import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
+import { findRow } from './list-view.ts';
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
@@ -26,7 +27,7 @@ export async function readScreenContent(state: InspectorState, log: RowLookup): 
   const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
   // A jump to a key's change needs the selected entry, to know the key, even if the detail pane is hidden.
   const needsBytes = detailRows > 0 || hasPendingKeyChangeJump(state);
-  const selectedRow = needsBytes && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
+  const selectedRow = needsBytes ? findRow(log, state.cursor) : undefined;
   return {
     rowContents: await readRowContents(
       rows,

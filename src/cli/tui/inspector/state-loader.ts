@@ -3,6 +3,7 @@ import { type StateLookupResult, StateTimeline, type TimelineOptions } from '../
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
+import { findRow } from './list-view.ts';
 
 /** Provides the key-value state after the selected entry. Replays the log only once the user opens that view. */
 export class KvStateLoader {
@@ -22,7 +23,7 @@ export class KvStateLoader {
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
     const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (kvColumns === 0 || detailRows === 0) return undefined;
-    const row = inspectorState.cursor < this.#log.rowCount ? this.#log.getRow(inspectorState.cursor) : undefined;
+    const row = findRow(this.#log, inspectorState.cursor);
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };

@@ -28,6 +28,11 @@ type KeyName =
   | 'suspend'
   | 'interrupt';
 
+/** Returns the character of a printable key, and otherwise the key's name. */
+export function getKeyName(key: Key): string {
+  return key.type === 'text' ? key.character : key.type;
+}
+
 /** One line of a help page: the keys, and what they do. */
 export type KeyHelp = readonly [keys: string, what: string];
 

@@ -1,6 +1,6 @@
 // Styled text for the full-screen views. A line is a list of spans, and a span is text in one style.
 
-import { measureText, truncateToWidth } from './text-width.ts';
+import { measureText, truncateToWidth, wrapParagraph } from './text-width.ts';
 
 /**
  * A named text style. `note` and `fatal` mark warnings and errors; `crc`, `term`, `index`, `size` and `kind` colour
@@ -37,7 +37,14 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
-export const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
+const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
+
+/** What a view shows on a terminal that is too small. */
+export const TOO_SMALL_LINE = line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`);
+
+export function isTooSmall({ columns, rows }: TerminalSize): boolean {
+  return columns < TERMINAL_SIZE_MIN.columns || rows < TERMINAL_SIZE_MIN.rows;
+}
 
 export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
@@ -48,6 +55,11 @@ export function line(text: string, style: Style = 'plain'): Line {
 }
 
 export const EMPTY_LINE: Line = line('');
+
+/** Wraps text to `columns`, as lines of one style. */
+export function wrapToLines(text: string, columns: number, style: Style = 'plain'): readonly Line[] {
+  return wrapParagraph(text, columns).map((piece) => line(piece, style));
+}
 
 /** Highlights a span of the selected row. Warnings keep their colour. */
 export function highlightSelected(original: Span): Span {

@@ -1,6 +1,5 @@
-import type { Key, KeyHelp } from './keys.ts';
-import type { TerminalSize } from './line.ts';
-import { justifyLine, type Line, line, span } from './line.ts';
+import { getKeyName, type Key, type KeyHelp } from './keys.ts';
+import { justifyLine, type Line, line, span, type TerminalSize } from './line.ts';
 import { wrapParagraph } from './text-width.ts';
 
 /** A text that fills the screen, such as the help. It scrolls if it is too long. */
@@ -32,7 +31,7 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
   const topMax = getPageScrollMax(page, size);
   const screenful = Math.max(1, countTextRows(page, size) - 1);
   const clamp = (line: number) => Math.max(0, Math.min(line, topMax));
-  switch (key.type === 'text' ? key.character : key.type) {
+  switch (getKeyName(key)) {
     case 'j':
     case 'down':
       return clamp(top + 1);

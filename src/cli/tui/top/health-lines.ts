@@ -13,7 +13,8 @@ import {
 } from '../../../operate/health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
-import { type Line, line, span, wrapSpans } from '../screen/line.ts';
+import { getQuorumSize } from '../../../raft/model/configuration.ts';
+import { type Line, line, span, wrapSpans, wrapToLines } from '../screen/line.ts';
 import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
@@ -69,7 +70,7 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   // A joint configuration needs a majority of both the old and the new voters, so no single number applies.
   if (configuration?.phase === 'joint') return `${summary}.`;
   if (canElect) return `${summary}: enough to elect a leader.`;
-  const quorumSize = Math.floor(voters.length / 2) + 1;
+  const quorumSize = getQuorumSize(voters.length);
   if (respondingCount >= quorumSize) return `${summary}, but they do not reach each other.`;
   return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
@@ -117,7 +118,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
 /** Renders a membership change in progress. On a short screen, problems take its place: the table shows it too. */
 export function renderMembershipChange(
   overview: ClusterOverview,
-  { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
+  { columns, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
   const { configuration, nodes, problems } = overview;
   if (configuration === null || configuration.phase === 'stable') return [];
@@ -131,16 +132,16 @@ export function renderMembershipChange(
   const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
   const text = `Changing members (${configuration.phase})${details}.${waitingText}`;
-  return wrapParagraph(text, isShortScreen ? Number.POSITIVE_INFINITY : columns).map((piece) => line(piece, 'note'));
+  return wrapToLines(text, isShortScreen ? Number.POSITIVE_INFINITY : columns, 'note');
 }
 
 /** Renders the node versions during an upgrade. Omitted on a short screen, to leave room for the nodes. */
 export function renderUpgradeStatus(
   overview: ClusterOverview,
-  { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
+  { columns, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
   if (isShortScreen || !isUpgrading(overview)) return [];
-  return describeUpgrade(overview).flatMap((text) => wrapParagraph(text, columns).map((piece) => line(piece, 'note')));
+  return describeUpgrade(overview).flatMap((text) => wrapToLines(text, columns, 'note'));
 }
 
 export function renderClusterEvents(

@@ -10,6 +10,7 @@ import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
 import { wrapParagraph } from '../screen/text-width.ts';
 import { renderAllProblems, renderClusterEvents } from './health-lines.ts';
+import { formatNullable } from './node-table.ts';
 
 type Field = readonly [label: string, value: string];
 
@@ -21,23 +22,19 @@ const LEFT_FIELD_WIDTH = LABEL_WIDTH + 14;
 /** The minimum terminal width for showing two fields side by side. */
 const SIDE_BY_SIDE_WIDTH_MIN = 76;
 
-interface NodeDetailOptions {
-  readonly columns: number;
-  /** The last lines of the node's process output, if available. */
-  readonly output?: readonly string[] | undefined;
-}
-
+/** `output` has the last lines of the node's process output, if available. */
 export function renderNodeDetail(
   node: NodeOverview,
   overview: ClusterOverview,
-  { columns, output = [] }: NodeDetailOptions,
+  columns: number,
+  output: readonly string[] = [],
 ): readonly Line[] {
   const name = getNodeLabel(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
   const events = overview.events.filter((event) => event.node === name);
   const title: Line = [span(name, 'bold'), span(`  ${formatNodeRole(node, overview.leader)}`)];
   const sections = [
-    [title, ...renderOutage(node, overview, { columns, output })],
+    [title, ...renderOutage(node, overview, columns, output)],
     renderAllProblems(problems, columns),
     renderFields(node, columns),
     renderClusterEvents(events, overview),
@@ -52,7 +49,8 @@ const OUTPUT_LINES_MAX = 5;
 function renderOutage(
   node: NodeOverview,
   overview: ClusterOverview,
-  { columns, output = [] }: NodeDetailOptions,
+  columns: number,
+  output: readonly string[],
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
@@ -113,17 +111,16 @@ function listMetrics(node: NodeOverview): readonly Field[] {
 }
 
 function listStatusFields(node: NodeOverview): readonly Field[] {
-  const formatValue = (value: string | number | null) => (value === null ? UNKNOWN_VALUE : String(value));
   return [
     ['process', node.state],
-    ['role', formatValue(node.role)],
-    ['membership', formatValue(node.part)],
-    ['term', formatValue(node.term)],
-    ['last index', formatValue(node.lastIndex)],
-    ['committed index', formatValue(node.commitIndex)],
-    ['applied index', formatValue(node.lastApplied)],
-    ['id', formatValue(node.id)],
-    ['version', formatValue(node.version)],
+    ['role', formatNullable(node.role)],
+    ['membership', formatNullable(node.part)],
+    ['term', formatNullable(node.term)],
+    ['last index', formatNullable(node.lastIndex)],
+    ['committed index', formatNullable(node.commitIndex)],
+    ['applied index', formatNullable(node.lastApplied)],
+    ['id', formatNullable(node.id)],
+    ['version', formatNullable(node.version)],
     ['address', node.url],
   ];
 }

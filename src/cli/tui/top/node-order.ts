@@ -2,8 +2,7 @@
 
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-
-export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
+import type { SortKey, TopState } from './top-state.ts';
 
 const SORT_VALUE_GETTERS: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
   // Sorting by name needs no value, because the nodes arrive in that order.
@@ -22,20 +21,13 @@ export function getNextSortKey(key: SortKey): SortKey {
   return SORT_KEYS[(SORT_KEYS.indexOf(key) + 1) % SORT_KEYS.length] ?? 'name';
 }
 
-interface NodeListOptions {
-  readonly sort: SortKey;
-  readonly filter: string;
-  /** The page that is open instead of the main screen, if any. `output` shows a node's process output. */
-  readonly page: { readonly type: string } | undefined;
-}
-
 /**
  * Returns the nodes by name, or else by descending value with unknown values last. Ignores the filter if it matches
  * no node (it may be meant for the events), or if the `output` page is open (it filters that page).
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,
-  { sort, filter, page }: NodeListOptions,
+  { sort, filter, page }: TopState,
 ): readonly NodeOverview[] {
   const shouldFilter = page?.type !== 'output';
   const matching = allNodes.filter(

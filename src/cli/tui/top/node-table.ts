@@ -56,12 +56,12 @@ const COLUMNS: readonly Column[] = [
     widthMin: 6,
     format: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
   },
-  { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullableNumber(term) },
-  { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullableNumber(lastIndex) },
-  { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullableNumber(commitIndex) },
-  { priority: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatNullableNumber(lastApplied) },
+  { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullable(term) },
+  { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullable(lastIndex) },
+  { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullable(commitIndex) },
+  { priority: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatNullable(lastApplied) },
   { priority: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
-  { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => version ?? UNKNOWN_VALUE },
+  { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => formatNullable(version) },
 ];
 
 const COLUMN_GAP = '  ';
@@ -69,15 +69,11 @@ const COLUMN_GAP = '  ';
 const MARKER_WIDTH = 2;
 const ROLE_WIDTH = 'candidate'.length;
 
-export interface NodeTableOptions {
-  readonly columns: number;
-  readonly overview: ClusterOverview;
-  readonly selectedUrl?: string | undefined;
-}
-
 export function renderNodeTable(
   nodes: readonly NodeOverview[],
-  { columns, overview, selectedUrl }: NodeTableOptions,
+  overview: ClusterOverview,
+  columns: number,
+  selectedUrl?: string,
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
@@ -118,14 +114,9 @@ function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOve
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.format(node);
-  return span(
-    `${showsProblem ? '!' : ''}${text}`.padStart(getColumnWidth(column)),
-    showsProblem ? 'note' : getValueStyle(text),
-  );
-}
-
-function getValueStyle(text: string): Style {
-  return text === UNKNOWN_VALUE ? 'dim' : 'plain';
+  const width = getColumnWidth(column);
+  if (showsProblem) return span(`!${text}`.padStart(width), 'note');
+  return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : 'plain');
 }
 
 function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
@@ -139,6 +130,6 @@ function getColumnWidth({ title, widthMin }: Column): number {
   return COLUMN_GAP.length + Math.max(title.length, widthMin);
 }
 
-function formatNullableNumber(value: number | null): string {
+export function formatNullable(value: string | number | null): string {
   return value === null ? UNKNOWN_VALUE : String(value);
 }

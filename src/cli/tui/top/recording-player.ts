@@ -9,12 +9,12 @@ import { buildRecordedTimeline } from '../../../operate/recording/lanes.ts';
 import { buildNarrative } from '../../../operate/recording/narrative.ts';
 import type { Recording } from '../../../operate/recording/read-recording.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
-import type { Key } from '../screen/keys.ts';
+import { getKeyName, type Key } from '../screen/keys.ts';
 import { type Line, line, span } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
-import { createTopState, type TopState } from './top-state.ts';
+import { createTopState, type TopEvent, type TopState } from './top-state.ts';
 import { renderTopScreen } from './top-view.ts';
 
 const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
@@ -90,8 +90,7 @@ class RecordingPlayer {
   }
 
   #handleKey(key: Key): void {
-    const name = key.type === 'text' ? key.character : key.type;
-    if (this.#state.isTypingFilter || !this.#handlePlaybackKey(name)) this.#reduce({ type: 'key', key });
+    if (this.#state.isTypingFilter || !this.#handlePlaybackKey(getKeyName(key))) this.#reduce({ type: 'key', key });
     const { exitReason } = this.#state;
     if (exitReason !== undefined) return this.#screen.finish(exitReason === 'interrupted' ? exitReason : 'quit');
     this.#playFrom(this.#position);
@@ -140,7 +139,7 @@ class RecordingPlayer {
     return position < 0 ? this.#overviews.length - 1 : position;
   }
 
-  #reduce(event: Parameters<typeof reduceTop>[1]): void {
+  #reduce(event: TopEvent): void {
     this.#state = reduceTop(this.#state, event, this.#overview, this.#timeline);
   }
 

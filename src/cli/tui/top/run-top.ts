@@ -167,11 +167,11 @@ class TopScreen {
   async #runAction({ action, nodeName }: NodeActionRequest): Promise<void> {
     try {
       const text = await this.#request.actions?.[action](nodeName);
-      this.#dispatch({ type: 'acted', text: text ?? '', isFailure: false });
+      this.#dispatch({ type: 'action-finished', text: text ?? '', isFailure: false });
     } catch (error) {
       // The status line fits only the first line. Further lines may be the output of a node.
       const [text = ''] = toRaftError(error).message.split('\n', 1);
-      this.#dispatch({ type: 'acted', text, isFailure: true });
+      this.#dispatch({ type: 'action-finished', text, isFailure: true });
     }
   }
 

@@ -60,7 +60,7 @@ export function renderTimeline(input: TimelineInput, { columns, rows, chartRows 
   const gutterWidth = computeGutterWidth(overview);
   const cellCount = columns - gutterWidth;
   if (rows < 2 || nodes.length === 0 || cellCount < 1) return [];
-  const grid = buildGrid(overview, timeline, { count: cellCount, zoom });
+  const grid = buildGrid(overview, timeline, cellCount, zoom);
   const visibleNodes = selectVisibleNodes(nodes, input.selectedUrl, rows - 1);
   const lanes = visibleNodes.map((node) => {
     const periods = timeline.lanes.find(({ url, id }) =>
@@ -70,13 +70,21 @@ export function renderTimeline(input: TimelineInput, { columns, rows, chartRows 
   });
   const rowsBelowLanes = rows - 1 - lanes.length;
   const throughput = computeThroughputCells(timeline.steps, grid);
-  const { writesPerSecond, commitP99Ms } = overview.history;
-  const renderChart = (label: string, value: string, values: readonly (number | null)[]) =>
-    renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
+  const writeRate = formatCount(overview.history.writesPerSecond.at(-1) ?? null);
+  const commitLatency = formatDuration(overview.history.commitP99Ms.at(-1) ?? null, 'compact');
+  const renderChart = (label: string, currentValue: string, metric: 'writesPerSecond' | 'commitP99Ms') => {
+    const values = throughput.map((cell) => cell[metric]);
+    return renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
       // The label and the current value go on the bottom row of the chart.
-      const gutterText = i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_WIDTH)}` : '';
+      const gutterText = i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${currentValue.padStart(VALUE_WIDTH)}` : '';
       return [span(`${' '.repeat(MARKER_WIDTH)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
     });
+  };
+  // If some nodes do not fit, say so instead of showing the duration of a column.
+  const axisLabel =
+    lanes.length < nodes.length
+      ? `${lanes.length} of ${nodes.length} nodes`
+      : `${formatDuration(grid.cellMs, 'compact')} a column`;
   const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
   return [
     ...lanes.map(({ node, phases }): Line => {
@@ -88,25 +96,9 @@ export function renderTimeline(input: TimelineInput, { columns, rows, chartRows 
         ...renderLane(phases),
       ];
     }),
-    ...(rowsBelowLanes < chartRows
-      ? []
-      : renderChart(
-          'writes/s',
-          formatCount(writesPerSecond.at(-1) ?? null),
-          throughput.map((cell) => cell.writesPerSecond),
-        )),
-    ...(rowsBelowLanes < 2 * chartRows
-      ? []
-      : renderChart(
-          'commit p99',
-          formatDuration(commitP99Ms.at(-1) ?? null, 'compact'),
-          throughput.map((cell) => cell.commitP99Ms),
-        )),
-    renderTimeAxis(grid, overview, {
-      gutterWidth,
-      // If some nodes do not fit, say so instead of showing the duration of a column.
-      gutterText: lanes.length < nodes.length ? `${lanes.length} of ${nodes.length} nodes` : undefined,
-    }),
+    ...(rowsBelowLanes < chartRows ? [] : renderChart('writes/s', writeRate, 'writesPerSecond')),
+    ...(rowsBelowLanes < 2 * chartRows ? [] : renderChart('commit p99', commitLatency, 'commitP99Ms')),
+    [span(`  ${axisLabel}`.padEnd(gutterWidth), 'dim'), span(formatTimeAxis(grid, overview), 'dim')],
     ...(rowsBelowLanes > 2 * chartRows ? [renderLegend(visiblePhases, columns)] : []),
   ];
 }
@@ -162,11 +154,7 @@ function clampScale(scale: number): number {
   return Math.max(0, Math.min(scale, SECONDS_PER_CELL.length - 1));
 }
 
-function buildGrid(
-  overview: ClusterOverview,
-  timeline: TimelineStart,
-  { count: cellCount, zoom }: { readonly count: number; readonly zoom: number },
-): TimeGrid {
+function buildGrid(overview: ClusterOverview, timeline: TimelineStart, cellCount: number, zoom: number): TimeGrid {
   const { atMs } = overview;
   const scale = clampScale(findFittingScale(overview, timeline, cellCount) + zoom);
   const cellMs = (SECONDS_PER_CELL[scale] ?? 1) * 1000;
@@ -187,22 +175,13 @@ function renderLane(phases: readonly (Phase | undefined)[]): readonly Span[] {
   return pieces;
 }
 
-/** Renders the time axis: `gutterText` or else the column duration, then the times of the first and last column. */
-function renderTimeAxis(
-  { toMs, cellMs, count: cellCount }: TimeGrid,
-  { atMs }: ClusterOverview,
-  { gutterWidth, gutterText }: { readonly gutterWidth: number; readonly gutterText: string | undefined },
-): Line {
+/** Formats the times of the first and the last column, or only the last if both do not fit. */
+function formatTimeAxis({ toMs, cellMs, count: cellCount }: TimeGrid, { atMs }: ClusterOverview): string {
   const firstTimeText = formatRecentTime(toMs - cellCount * cellMs, atMs);
   const lastTimeText = formatRecentTime(atMs, atMs);
-  const times =
-    firstTimeText.length + lastTimeText.length < cellCount
-      ? firstTimeText.padEnd(cellCount - lastTimeText.length) + lastTimeText
-      : lastTimeText.padStart(cellCount);
-  return [
-    span(`  ${gutterText ?? `${formatDuration(cellMs, 'compact')} a column`}`.padEnd(gutterWidth), 'dim'),
-    span(times, 'dim'),
-  ];
+  return firstTimeText.length + lastTimeText.length < cellCount
+    ? firstTimeText.padEnd(cellCount - lastTimeText.length) + lastTimeText
+    : lastTimeText.padStart(cellCount);
 }
 
 function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: number): Line {

@@ -5,20 +5,15 @@ import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { KeyHelp } from '../screen/keys.ts';
-import { line } from '../screen/line.ts';
-import type { Page } from '../screen/page-view.ts';
-import { buildHelpPage } from '../screen/page-view.ts';
-import { wrapParagraph } from '../screen/text-width.ts';
+import { type Line, line, wrapToLines } from '../screen/line.ts';
+import { buildHelpPage, type Page } from '../screen/page-view.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import type { TopState } from './top-state.ts';
 
 /** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
-export function findSelectedNode(
-  state: Pick<TopState, 'selectedUrl' | 'sort' | 'filter' | 'page'>,
-  overview: ClusterOverview,
-): NodeOverview | undefined {
+export function findSelectedNode(state: TopState, overview: ClusterOverview): NodeOverview | undefined {
   const nodes = filterAndSortNodes(overview, state);
   return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
@@ -27,48 +22,33 @@ export function findSelectedNode(
 export function buildCurrentPage(state: TopState, overview: ClusterOverview): Page | undefined {
   const { page, size } = state;
   if (page === undefined) return undefined;
+  const node = findSelectedNode(state, overview);
   switch (page.type) {
     case 'help':
       return buildHelpPage(listHelpEntries(state), TOP_LEGEND, size);
     case 'problems': {
-      const lines = renderAllProblems(overview.problems, size.columns);
-      return {
-        lines: lines.length === 0 ? [line('No problems.')] : lines,
-        legend: [],
-        keyHints: { scroll: 'j k move', back: 'other keys go back' },
-      };
+      const { problems } = overview;
+      const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
+      return { lines, legend: [], keyHints: { scroll: 'j k move', back: 'other keys go back' } };
     }
     case 'node': {
-      const node = findSelectedNode(state, overview);
-      return {
-        lines:
-          node === undefined
-            ? []
-            : renderNodeDetail(node, overview, { columns: size.columns, output: getNodeOutput(node, state) }),
-        legend: [],
-        keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' },
-      };
+      const lines =
+        node === undefined ? [] : renderNodeDetail(node, overview, size.columns, getNodeOutput(node, state));
+      return { lines, legend: [], keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' } };
     }
     case 'output': {
-      const node = findSelectedNode(state, overview);
-      const lines = node === undefined ? [] : getNodeOutput(node, state);
-      return {
-        lines:
-          lines === undefined
-            ? [line('Reading...', 'dim')]
-            : lines
-                .filter((text) => includesIgnoreCase(text, state.filter))
-                .flatMap((text) => wrapParagraph(text, size.columns).map((part) => line(part))),
-        legend: [],
-        keyHints: {
-          scroll: 'j k move',
-          back: `/ filters, Esc goes back   ${node === undefined ? '' : getNodeLabel(node)}`,
-        },
-      };
+      const lines = node === undefined ? [] : renderOutput(node, state);
+      const back = `/ filters, Esc goes back   ${node === undefined ? '' : getNodeLabel(node)}`;
+      return { lines, legend: [], keyHints: { scroll: 'j k move', back } };
     }
     default:
       return assertNever(page.type, 'page');
   }
+}
+
+function renderOutput(node: NodeOverview, state: TopState): readonly Line[] {
+  const matching = getNodeOutput(node, state)?.filter((text) => includesIgnoreCase(text, state.filter));
+  return matching?.flatMap((text) => wrapToLines(text, state.size.columns)) ?? [line('Reading...', 'dim')];
 }
 
 function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {

@@ -2,7 +2,7 @@ import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import type { Key } from '../screen/keys.ts';
+import { getKeyName, type Key } from '../screen/keys.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
@@ -38,8 +38,7 @@ export function reduceTop(
       return clampPageScroll({ ...state, size: event.size }, overview);
     case 'output':
       return handleOutput(state, event.output, overview);
-    // The running action has finished.
-    case 'acted': {
+    case 'action-finished': {
       const { text, isFailure } = event;
       return { ...state, pendingAction: undefined, message: { text, isFailure } };
     }
@@ -59,8 +58,7 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
     case 'node':
       return handleNodePageKey(state, key, overview);
     case 'output':
-      if (isBackKey(key) || (key.type === 'text' && key.character === 'l'))
-        return { ...state, page: undefined, filter: '' };
+      if (isBackKey(key) || getKeyName(key) === 'l') return { ...state, page: undefined, filter: '' };
       return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
     case 'help':
     case 'problems':
@@ -106,7 +104,7 @@ function handleNodePageKey(state: TopState, key: Key, overview: ClusterOverview)
 function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const step = getSelectionStep(key);
   if (step !== 0) return moveSelection(state, step, overview);
-  switch (key.type === 'text' ? key.character : key.type) {
+  switch (getKeyName(key)) {
     case 'g':
     case 'home':
       return moveSelection(state, Number.NEGATIVE_INFINITY, overview);
@@ -148,7 +146,7 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
 /** Opens the node's process output (`l`) or Raft log (`i`). For a remote node, shows the command to run there. */
 function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const node = findSelectedNode(state, overview);
-  const wantsOutput = key.type === 'text' && key.character === 'l';
+  const wantsOutput = getKeyName(key) === 'l';
   if (node === undefined) return state;
   if (state.isLocal)
     return wantsOutput
@@ -183,7 +181,7 @@ function requestAction(state: TopState, character: string, overview: ClusterOver
 }
 
 function getSelectionStep(key: Key): -1 | 0 | 1 {
-  const name = key.type === 'text' ? key.character : key.type;
+  const name = getKeyName(key);
   if (name === 'j' || name === 'down') return 1;
   return name === 'k' || name === 'up' ? -1 : 0;
 }

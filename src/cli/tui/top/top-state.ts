@@ -1,7 +1,8 @@
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
-import type { SortKey } from './node-order.ts';
+
+export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
 export interface NodeActionRequest {
   readonly action: keyof TopNodeActions;
@@ -47,15 +48,11 @@ export type TopEvent =
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
-  /** The running action has finished. */
-  | { readonly type: 'acted'; readonly text: string; readonly isFailure: boolean };
+  | { readonly type: 'action-finished'; readonly text: string; readonly isFailure: boolean };
 
 export function createTopState(
   size: TerminalSize,
-  {
-    canChangeCluster,
-    isLocal = canChangeCluster,
-  }: Pick<TopState, 'canChangeCluster'> & Partial<Pick<TopState, 'isLocal'>>,
+  { canChangeCluster, isLocal = canChangeCluster }: { readonly canChangeCluster: boolean; readonly isLocal?: boolean },
 ): TopState {
   return {
     size,

@@ -11,11 +11,13 @@ import { formatLockHolders, type LockHolder, parseReservationName } from '../../
 import {
   EMPTY_LINE,
   fitLines,
+  isTooSmall,
   justifyLine,
   type Line,
   line,
   span,
-  TERMINAL_SIZE_MIN,
+  type TerminalSize,
+  TOO_SMALL_LINE,
   toPlainText,
   truncateLine,
   wrapSpans,
@@ -58,7 +60,7 @@ export function renderTopScreen(
 ): readonly Line[] {
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
-  const lines = renderContent(state, overview, { lineCount, timeline });
+  const lines = renderContent(state, overview, timeline, lineCount);
   // The status line stays at the bottom.
   const body = fitLines(lines.slice(0, -1), lineCount - 1, size.columns);
   return [...body, truncateLine(lines.at(-1) ?? EMPTY_LINE, size.columns)].map(escapeSpans);
@@ -67,14 +69,11 @@ export function renderTopScreen(
 /** Formats the screen once as plain text, without a height limit. */
 export function formatTopText(overview: ClusterOverview, { columns }: { readonly columns: number }): string {
   const rows = Number.POSITIVE_INFINITY;
-  const renderTable = () => renderNodeTable(overview.nodes, { columns, overview });
   const { nodes } = overview;
   const view = { overview, timeline: buildInitialTimeline(overview), nodes, zoom: 0 };
-  const renderTimelineSection = () =>
-    renderTimeline(view, { columns, rows: countTimelineRows(nodes.length), chartRows: 1 });
   const sections = buildSections(overview, { columns, rows, isShortScreen: false }, [
-    renderTable,
-    renderTimelineSection,
+    () => renderNodeTable(nodes, overview, columns),
+    () => renderTimeline(view, { columns, rows: countTimelineRows(nodes.length), chartRows: 1 }),
   ]);
   const lines = stackSections(sections, rows, 1);
   return lines.map((each) => toPlainText(escapeSpans(each))).join('\n');
@@ -90,24 +89,30 @@ function buildInitialTimeline(overview: ClusterOverview): Timeline {
 function renderContent(
   state: TopState,
   overview: ClusterOverview,
-  { lineCount, timeline }: { readonly lineCount: number; readonly timeline: Timeline },
+  timeline: Timeline,
+  lineCount: number,
 ): readonly Line[] {
-  const { size, page } = state;
-  if (size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows)
-    return [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)];
-  const status = renderStatusChoices(state, overview);
+  const { size, page, zoom } = state;
+  if (isTooSmall(size)) return [TOO_SMALL_LINE];
+  const notice = renderNotice(state, overview.atMs);
   const openPage = buildCurrentPage(state, overview);
-  if (openPage !== undefined && page !== undefined) return renderPage(openPage, size, page.top, status.notice);
-  const renderTable = (rows: number) => renderVisibleTable(state, overview, rows);
+  if (openPage !== undefined && page !== undefined) return renderPage(openPage, size, page.top, notice);
   const isShortScreen = size.rows < FULL_HEADER_ROWS_MIN;
-  const renderTimelineSection = (rows: number) => renderVisibleTimeline(state, { overview, timeline }, rows);
+  const nodes = filterAndSortNodes(overview, state);
+  const selectedUrl = findSelectedNode(state, overview)?.url;
   const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
   const sections = buildSections({ ...overview, events }, { ...size, isShortScreen }, [
-    renderTable,
-    renderTimelineSection,
+    (rows) =>
+      renderNodeTable(
+        selectVisibleNodes(nodes, selectedUrl, Math.max(1, rows - 1)),
+        overview,
+        size.columns,
+        selectedUrl,
+      ),
+    (rows) => renderVisibleTimeline({ overview, timeline, nodes, selectedUrl, zoom }, size, rows),
   ]);
   const body = stackSections(sections, lineCount - 1, isShortScreen ? 0 : 1);
-  return [...body.slice(0, lineCount - 1), status.notice ?? status.keyHints];
+  return [...body.slice(0, lineCount - 1), notice ?? renderKeyHints(state, overview)];
 }
 
 /** Builds the sections, most urgent first. */
@@ -141,32 +146,13 @@ function stackSections(sections: readonly SectionRenderer[], rows: number, gap: 
   return lines;
 }
 
-/** Renders the table with as many nodes as fit, including the selected one. */
-function renderVisibleTable(state: TopState, overview: ClusterOverview, rows: number): readonly Line[] {
-  const nodes = filterAndSortNodes(overview, state);
-  const selectedUrl = findSelectedNode(state, overview)?.url;
-  const { columns } = state.size;
-  return renderNodeTable(selectVisibleNodes(nodes, selectedUrl, Math.max(1, rows - 1)), {
-    columns,
-    overview,
-    selectedUrl,
-  });
-}
-
 /** Renders the timeline. On a tall screen, the charts grow into the rows that the events do not need. */
-function renderVisibleTimeline(
-  state: TopState,
-  view: Pick<TimelineInput, 'overview' | 'timeline'>,
-  rows: number,
-): readonly Line[] {
-  const { size, zoom } = state;
-  const nodes = filterAndSortNodes(view.overview, state);
-  const selectedUrl = findSelectedNode(state, view.overview)?.url;
+function renderVisibleTimeline(view: TimelineInput, size: TerminalSize, rows: number): readonly Line[] {
   const eventRows = Math.min(EVENT_ROWS_RESERVED, view.overview.events.length);
-  const freeRowsPerChart = Math.floor((rows - countTimelineRows(nodes.length) - eventRows) / 2);
+  const freeRowsPerChart = Math.floor((rows - countTimelineRows(view.nodes.length) - eventRows) / 2);
   const chartRows =
     size.rows < TALL_SCREEN_ROWS_MIN ? 1 : Math.max(CHART_ROWS.min, Math.min(freeRowsPerChart, CHART_ROWS.max));
-  return renderTimeline({ ...view, nodes, selectedUrl, zoom }, { columns: size.columns, rows, chartRows });
+  return renderTimeline(view, { columns: size.columns, rows, chartRows });
 }
 
 /** Adds the time of the overview in the upper right corner, if there is room. */
@@ -194,11 +180,8 @@ const ACTION_MESSAGES: Readonly<
   transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
 };
 
-/** Renders both candidates for the status line: `notice` is shown if there is one, and otherwise `keyHints`. */
-function renderStatusChoices(
-  state: TopState,
-  overview: ClusterOverview,
-): { readonly notice: Line | undefined; readonly keyHints: Line } {
+/** Renders as many key hints as fit in the status line. */
+function renderKeyHints(state: TopState, overview: ClusterOverview): Line {
   const actionHints = state.canChangeCluster ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
   // A short screen has no separate line for the number of hidden problems, so it goes here.
   const hiddenProblemCount =
@@ -215,11 +198,8 @@ function renderStatusChoices(
     's sort',
     'p freeze',
   ];
-  const [firstHintLine = []] = wrapSpans(
-    hintTexts.map((text) => span(text, 'dim')),
-    state.size.columns,
-  );
-  return { notice: renderNotice(state, overview.atMs), keyHints: firstHintLine };
+  const hints = hintTexts.map((text) => span(text, 'dim'));
+  return wrapSpans(hints, state.size.columns)[0] ?? [];
 }
 
 function renderNotice(state: TopState, atMs: number): Line | undefined {

@@ -17,7 +17,7 @@ it('reports that a log is indexed, that its file is gone, and that it is back', 
     if (event.type === events.at(-1)) return;
     events.push(event.type);
     if (events.length === 1) await rename(path, `${path}.away`);
-    if (event.type === 'failed') {
+    if (event.type === 'read-failed') {
       expect(event.reason).toContain(path);
       await rename(`${path}.away`, path);
     }
@@ -26,6 +26,6 @@ it('reports that a log is indexed, that its file is gone, and that it is back', 
 
   await keepIndexed(indexer, onEvent, { signal: ending.signal, pollMs: 1 });
 
-  expect(events).toEqual(['indexed', 'failed', 'indexed']);
+  expect(events).toEqual(['indexed', 'read-failed', 'indexed']);
   expect(indexer.rows.rowCount).toBe(10);
 });

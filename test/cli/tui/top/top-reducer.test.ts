@@ -90,7 +90,7 @@ describe('an action', () => {
     screen.press('y');
     expect(screen.state.pendingAction).toEqual({ action: 'kill', nodeName: 'node2', phase: 'running' });
     expect(screen.lastLine).toBe('Killing node2...');
-    screen.tell({ type: 'acted', text: 'node2 was killed.', isFailure: false });
+    screen.tell({ type: 'action-finished', text: 'node2 was killed.', isFailure: false });
     expect(screen.lastLine).toBe('node2 was killed.');
     screen.press('k');
     expect(screen.lastLine).toContain('? help');
@@ -248,7 +248,7 @@ it('zooms the lanes with + and -', () => {
 
 it('shows a result until the next key, or until it was there for some seconds', () => {
   const screen = new Screen(HEALTHY);
-  screen.tell({ type: 'acted', text: 'node3 is running.', isFailure: false });
+  screen.tell({ type: 'action-finished', text: 'node3 is running.', isFailure: false });
   const { message } = screen.state;
   expect(screen.lastLine).toBe('node3 is running.');
   screen.press('s');
