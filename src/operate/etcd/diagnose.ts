@@ -52,7 +52,7 @@ const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
     const expiryPhrase = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
     const message = `The certificate of ${member.name} expires ${expiryPhrase}.`;
     const text = `Renew it, and put the new one in the place of the old: etcd reads it again for each connection.`;
-    return [{ code: 'certificate-expires', nodes: [member], message, suggestions: [{ text }] }];
+    return [{ code: 'certificate-expires', nodes: [member], message, suggestions: [text] }];
   });
 
 /** Reports members that are known only from peer metrics: no member list or flag gives their addresses. */
@@ -60,7 +60,7 @@ const findMembersWithoutAddress: EtcdRule = ({ unknownPeerCount, members }) => {
   if (unknownPeerCount === 0) return [];
   const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
-  return [{ code: 'out-of-reach', nodes: [], message, suggestions: [{ text }] }];
+  return [{ code: 'out-of-reach', nodes: [], message, suggestions: [text] }];
 };
 
 /** All health rules for etcd. Order matters: causes come before their effects. */

@@ -16,19 +16,14 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 }
 
 /**
- * A next step for the user, in one of four forms:
- * - `raft`: arguments of a `raft` command.
- * - `localClusterArgs`: arguments of a `raft` command that works only on a local cluster. Other clusters get
- *   `fallbackText`.
- * - `authority`: arguments of a `raft` command to which the directory of the certificate authority is appended. If
- *   that is unknown, `fallbackText` is shown.
- * - `text`: shown as it is.
+ * A next step for the user: a text that is shown as it is, or the arguments of a `raft` command that needs a local
+ * cluster. Other clusters get `fallbackText`. `authorityArgs` are followed by the directory of the cluster's
+ * certificate authority.
  */
 export type Suggestion =
-  | { readonly raft: string }
+  | string
   | { readonly localClusterArgs: string; readonly fallbackText: string }
-  | { readonly authority: string; readonly fallbackText: string }
-  | { readonly text: string };
+  | { readonly authorityArgs: string; readonly fallbackText: string };
 
 export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
   return probeFailure?.isDamaged === true;
@@ -63,15 +58,15 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
       localClusterArgs: `cluster start ${nodeArguments}`,
       fallbackText: formatRestartAdvice(stopped),
     })),
-    ...suggestIfAny(notListening, () => ({ text: formatRestartAdvice(notListening) })),
-    ...suggestIfAny(unresponsive, () => ({
-      text: `Check on the machine of ${formatNodeNames(unresponsive)} whether the process is paused, short of CPU, or waits for its disk.`,
-    })),
-    ...suggestIfAny(unreachable, () => ({
-      text: `Check the machine and the network of ${formatNodeNames(unreachable)}.`,
-    })),
-    ...suggestIfAny(unresolved, () => ({ text: `Check the address of ${formatNodeNames(unresolved)}.` })),
-    ...withOwnSuggestions.flatMap(({ probeFailure }) => (probeFailure?.suggestions ?? []).map((text) => ({ text }))),
+    ...suggestIfAny(notListening, () => formatRestartAdvice(notListening)),
+    ...suggestIfAny(
+      unresponsive,
+      () =>
+        `Check on the machine of ${formatNodeNames(unresponsive)} whether the process is paused, short of CPU, or waits for its disk.`,
+    ),
+    ...suggestIfAny(unreachable, () => `Check the machine and the network of ${formatNodeNames(unreachable)}.`),
+    ...suggestIfAny(unresolved, () => `Check the address of ${formatNodeNames(unresolved)}.`),
+    ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),
   ];
 }
 

@@ -13,17 +13,13 @@ import { type EtcdMember, type EtcdObservation, isMemberRunning } from '../obser
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 import { hasNoPeerTraffic } from '../traffic.ts';
 
-const COMPARE_DATA_SUGGESTION: Suggestion = {
-  text: 'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from',
-};
+const COMPARE_DATA_SUGGESTION =
+  'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from';
 
-const MORE_ENDPOINTS_SUGGESTION: Suggestion = {
-  text: 'If it has other members, give their addresses too: --endpoints URL,URL',
-};
+const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses too: --endpoints URL,URL';
 
-const STARTUP_WAIT_SUGGESTION: Suggestion = {
-  text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
-};
+const STARTUP_WAIT_SUGGESTION =
+  'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.';
 
 /** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
 export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
@@ -31,7 +27,7 @@ export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
   const ids = [...new Set(otherClusterResults.map(({ status }) => status?.clusterId))].join(', ');
   const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
-  return [{ code: 'other-cluster', nodes: [], message, suggestions: [{ text: 'Give the addresses of one cluster.' }] }];
+  return [{ code: 'other-cluster', nodes: [], message, suggestions: ['Give the addresses of one cluster.'] }];
 };
 
 /** Reports two parts of one cluster that both commit writes. Only the operator knows which part to keep. */
@@ -49,7 +45,7 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, members }) => {
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
     'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
   ];
-  return [{ code: 'other-cluster', nodes, message, suggestions: suggestions.map((text) => ({ text })) }];
+  return [{ code: 'other-cluster', nodes, message, suggestions: suggestions }];
 };
 
 export const findLostEtcdQuorum: EtcdRule = (observation) => {
@@ -83,7 +79,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     ? `Writes are not possible: ${reason}.`
     : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
   const suggestions = [
-    ...(isOutageCertain ? [] : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
+    ...(isOutageCertain ? [] : ['Run this command on the machine of a member that does not answer here.']),
     ...suggestMemberRestarts(missing),
     ...suggestUpgradeCrashFix(observation),
     ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
@@ -107,7 +103,7 @@ function suggestUpgradeCrashFix({ members }: EtcdObservation): readonly Suggesti
   if (upgradedMember === undefined) return [];
   const { version } = upgradedMember.reported;
   const text = `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${version}.`;
-  return [{ text }];
+  return [text];
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
@@ -139,7 +135,7 @@ function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding 
   const text =
     suggestServerCertificateFix(member.probeFailure, member.name) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
-  const suggestions = [{ text }];
+  const suggestions = [text];
   return { code: 'out-of-reach', nodes: [member], message, suggestions };
 }
 
@@ -175,7 +171,7 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggest
   const texts = suggestionsByFailure.flatMap(([members, buildTexts]) =>
     members.length === 0 ? [] : buildTexts(formatNodeNames(members)),
   );
-  return [...texts, ...certificateFixes].map((text) => ({ text }));
+  return [...texts, ...certificateFixes];
 }
 
 /** Reports running voters that do not follow the leader, or whose responses do not reach it. */
@@ -193,9 +189,7 @@ export const findPartitionedMembers: EtcdRule = (observation, { explainedMembers
   );
   if (partitioned.length === 0 || isDown(leader)) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
-  const diskSuggestion = {
-    text: `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`,
-  };
+  const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`;
   const isLostToPeers = partitioned.every(({ isConnected }) => isConnected === false);
   // A member that is lost to its peers may still follow the leader, with only its responses being lost.
   const message = isLostToPeers
@@ -228,7 +222,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
     const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${closedMember.id} --peer-urls=URL`);
     const suggestions = [
       ...suggestPeerTest(first, closedMember),
-      { text: `${updateCommand}   # if ${closedMember.name} has another address` },
+      `${updateCommand}   # if ${closedMember.name} has another address`,
     ];
     return [{ code: 'partition', nodes: [closedMember], message, suggestions }];
   }
@@ -271,10 +265,8 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const withStaleLeader = runningVoters.filter(({ reported }) => reported.hasLeader);
   const message = 'No leader, although enough members run. Their answers do not show why.';
   const suggestions = [
-    { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
-    {
-      text: `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: does the disk hang?`,
-    },
+    'Look again in a few seconds: an election may be in progress. If there is still no leader:',
+    `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: does the disk hang?`,
     ...peerTests,
   ];
   return [{ code: 'no-leader', nodes: [], message, suggestions }];
@@ -295,12 +287,8 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
     : ['', ''];
   return [
-    {
-      text: `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,
-    },
-    {
-      text: `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
-    },
+    `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,
+    `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
   ];
 }
 
@@ -310,7 +298,7 @@ export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
     code: 'not-added',
     nodes: [],
     message: `The member at ${url} was removed from the cluster, but still runs.`,
-    suggestions: [{ text: 'Stop it, and move its data directory away.' }],
+    suggestions: ['Stop it, and move its data directory away.'],
   }));
 
 /** Reports unresponsive addresses that are not in the member list, unless they may belong to a missing member. */
@@ -319,7 +307,7 @@ export const findUnlistedAddresses: EtcdRule = ({ unlistedResults, members }) =>
     code: 'out-of-reach',
     nodes: [],
     message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,
-    suggestions: [{ text: 'If its member was removed, take it out of the endpoints of all clients.' }],
+    suggestions: ['If its member was removed, take it out of the endpoints of all clients.'],
   }));
 
 /** Reports members that were added but have never started. They count as voters that are down. */
@@ -331,7 +319,7 @@ export const findUnstartedMembers: EtcdRule = (observation, { etcdctl }) =>
       nodes: [member],
       message: `The member at ${member.peerUrls.join(', ')} was added, but has never started.`,
       suggestions: [
-        { text: 'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:' },
-        { text: etcdctl(pickCommandTarget(observation), `member remove ${member.id}`) },
+        'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:',
+        etcdctl(pickCommandTarget(observation), `member remove ${member.id}`),
       ],
     }));

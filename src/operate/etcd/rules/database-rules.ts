@@ -21,7 +21,7 @@ const DEFRAG_BYTES_MIN = 100e6;
 export const findFullDatabases: EtcdRule = (observation, context) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'NOSPACE');
   if (alarms.length === 0) return [];
-  const disarmSuggestion = { text: context.etcdctl(pickCommandTarget(observation), 'alarm disarm') };
+  const disarmSuggestion = context.etcdctl(pickCommandTarget(observation), 'alarm disarm');
   const alarmedMembers = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
   const stillFullMembers = observation.members
     .filter(isMemberRunning)
@@ -46,9 +46,8 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions }];
 };
 
-const LARGER_QUOTA_SUGGESTION = {
-  text: 'If the keys themselves need that much, start all members with a larger --quota-backend-bytes.',
-};
+const LARGER_QUOTA_SUGGESTION =
+  'If the keys themselves need that much, start all members with a larger --quota-backend-bytes.';
 
 /** Reports databases that are at or near their quota while no alarm is active. */
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
@@ -96,7 +95,7 @@ function suggestCompactAndDefrag(
     firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
     `compact --physical ${revision}`,
   );
-  return [...(isCompacted || revision === 0 ? [] : [{ text: compactCommand }]), { text: etcdctl(members, 'defrag') }];
+  return [...(isCompacted || revision === 0 ? [] : [compactCommand]), etcdctl(members, 'defrag')];
 }
 
 /** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
@@ -117,7 +116,7 @@ export const findFragmentedDatabases: EtcdRule = (observation, { explainedMember
   const upTo = fragmented.length === 1 ? '' : 'up to ';
   const message = `${formatNodeNames(observation.members.filter((member) => fragmented.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
   const text = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
-  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [{ text }] }];
+  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [text] }];
 };
 
 /** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
@@ -128,26 +127,24 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const outliers = findHashOutliers(observation.members.filter(isMemberRunning));
   const alarmed = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
   const diverged = outliers.length > 0 ? outliers : alarmed;
-  const compareSuggestion = { text: `${etcdctl(members, 'endpoint hashkv')}   # compares them` };
+  const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
   const healthy = members.filter((each) => !diverged.includes(each));
-  const disarmSuggestion = {
-    text: `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`,
-  };
+  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`;
   if (diverged.length !== 1) {
     const message = 'Reads and writes are refused: the data of the members differs.';
     const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
     return [
-      { code: 'states-differ', nodes: diverged, message, suggestions: [compareSuggestion, { text }, disarmSuggestion] },
+      { code: 'states-differ', nodes: diverged, message, suggestions: [compareSuggestion, text, disarmSuggestion] },
     ];
   }
   const [member] = diverged;
   const message = `Reads and writes are refused: the data of ${member?.name} differs from that of the others.`;
   const suggestions = [
     compareSuggestion,
-    { text: etcdctl(healthy.slice(-1), `member remove ${member?.id}`) },
-    { text: `Stop etcd on the machine of ${member?.name}, and move its data directory away.` },
-    { text: etcdctl(healthy.slice(-1), `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`) },
-    { text: 'Start it with the settings that this prints.' },
+    etcdctl(healthy.slice(-1), `member remove ${member?.id}`),
+    `Stop etcd on the machine of ${member?.name}, and move its data directory away.`,
+    etcdctl(healthy.slice(-1), `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`),
+    'Start it with the settings that this prints.',
     disarmSuggestion,
   ];
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];

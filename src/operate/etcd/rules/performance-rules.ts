@@ -65,9 +65,9 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
     const message = `The disk of ${member.name}${isLeader ? ', the leader,' : ''} is slow: a write takes ${durationText}.`;
     const moveLeaderSuggestions =
       isLeader && transferTarget !== undefined
-        ? [{ text: `${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}` }]
+        ? [`${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}`]
         : [];
-    const diskSuggestion = { text: `iostat -x 1   # on the machine of ${member.name}` };
+    const diskSuggestion = `iostat -x 1   # on the machine of ${member.name}`;
     return [{ code: 'slow-disk', nodes: [member], message, suggestions: [...moveLeaderSuggestions, diskSuggestion] }];
   });
 };
@@ -96,7 +96,7 @@ export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMe
     if (minRoundTripMs < SLOW_LINK_MS) return [];
     const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a message and its answer take more than ${Math.round(minRoundTripMs)} ms.`;
     const [url = member.url] = member.peerUrls;
-    const suggestion = { text: `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}` };
+    const suggestion = `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}`;
     return [{ code: 'slow-network', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
@@ -107,7 +107,7 @@ export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMem
     const missingEntries = leaderCommitIndex - (member.reported.commitIndex ?? leaderCommitIndex);
     if (missingEntries < LAG_WARNING_ENTRIES || explainedMembers.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
-    const suggestion = { text: 'Check again: if the gap has grown, its network or disk is too slow for the load.' };
+    const suggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
     return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
@@ -127,7 +127,7 @@ export const findPromotableLearners: EtcdRule = (observation, { explainedMembers
       code: 'learner-ready',
       nodes: [member],
       message: `${member.name} has caught up, but does not vote yet.`,
-      suggestions: [{ text: etcdctl(pickCommandTarget(observation), `member promote ${member.id}`) }],
+      suggestions: [etcdctl(pickCommandTarget(observation), `member promote ${member.id}`)],
     }));
 };
 
@@ -148,7 +148,7 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explainedMemb
     alreadyReportedMembers.length > 0
       ? `First solve the other problems: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
-  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [{ text }] }];
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [text] }];
 };
 
 /**
@@ -197,10 +197,8 @@ export const findMixedVersions: EtcdRule = ({ members }) => {
   const notUpgraded = running.filter(({ reported }) => reported.version !== newest);
   const canCrashOldMembers = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
   const suggestions = [
-    { text: `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.` },
-    ...(canCrashOldMembers
-      ? [{ text: 'Until then, do not run etcdctl auth status: it can end the members of 3.4.' }]
-      : []),
+    `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.`,
+    ...(canCrashOldMembers ? ['Until then, do not run etcdctl auth status: it can end the members of 3.4.'] : []),
   ];
   return [
     {

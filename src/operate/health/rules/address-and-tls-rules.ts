@@ -19,8 +19,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   const respondingNodes = nodes.filter(({ report }) => report !== null);
   if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
-    // A `raft` suggestion holds the arguments of a `raft` command.
-    return [{ code: 'other-cluster', nodes: [first, ...others], message, suggestions: [{ raft: 'cluster status' }] }];
+    return [{ code: 'other-cluster', nodes: [first, ...others], message, suggestions: ['raft cluster status'] }];
   }
   // If no node has ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted = [first, ...others].every(({ probeFailure }) => probeFailure?.isResponderNew === true);
@@ -30,7 +29,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     respondingNodes.every(({ report }) => report?.status.commitIndex === 0)
   ) {
     const message = `${formatNodeNames([...respondingNodes, first, ...others])} were started with different --peers, so they do not form a cluster.`;
-    const advice = { text: 'Start all nodes with the same --peers, and with new data directories.' };
+    const advice = 'Start all nodes with the same --peers, and with new data directories.';
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
   // If the responder has another node id, `findOtherPrograms` reports it instead.
@@ -38,7 +37,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
   const advice: readonly Suggestion[] = [
-    { text: `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?` },
+    `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
     // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
     ...(leader === null
       ? RESTORE_ONCE_SUGGESTIONS
@@ -48,8 +47,8 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
 }
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
-  { text: 'Was a backup restored on each machine? Restore it once, and copy each node its directory:' },
-  { text: 'raft snapshot restore --help' },
+  'Was a backup restored on each machine? Restore it once, and copy each node its directory:',
+  'raft snapshot restore --help',
 ];
 
 function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
@@ -87,15 +86,13 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     const configuredUrl = getConfiguredUrl(node);
     const addressText = `${node.name} runs at ${node.url}, but the others look for it at ${configuredUrl}`;
     if (leader !== null) {
-      const correction = { raft: `config add ${node.id}=${node.url}` };
+      const correction = `raft config add ${node.id}=${node.url}`;
       if (!isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
     const message = `${addressText}, and do not vote for it.`;
     const machineFlag = isUserMachine(node.report?.status.machine ?? 'kv') ? ' --machine FILE' : '';
-    const suggestion = {
-      text: `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its machine, after you have stopped it`,
-    };
+    const suggestion = `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its machine, after you have stopped it`;
     return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -113,7 +110,7 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
     code: 'node-copied',
     nodes: [node],
     message: `Two processes run as ${node.name}: the members use the one at ${stripScheme(node.url)}, but another one runs at ${stripScheme(url)}.`,
-    suggestions: [{ text: `Stop the one at ${stripScheme(url)}, and do not start it again.` }],
+    suggestions: [`Stop the one at ${stripScheme(url)}, and do not start it again.`],
   }));
 }
 
@@ -131,7 +128,7 @@ export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet
       code: 'other-program',
       nodes: [node],
       message: `${node.name} is not at its address: ${node.probeFailure?.reason}.`,
-      suggestions: [...suggestIfReplaced(node, nodes), { text: formatPortCheckCommand(node) }],
+      suggestions: [...suggestIfReplaced(node, nodes), formatPortCheckCommand(node)],
     }));
 }
 
@@ -141,8 +138,8 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   if (responder === undefined || node.id === null) return [];
   // The other node also answers at its own address, so the hostname may resolve to the wrong host.
   if (responder.url !== node.url)
-    return [{ text: `getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?` }];
-  return [{ raft: `config remove ${node.id}   # if ${responder.name} has replaced it` }];
+    return [`getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?`];
+  return [`raft config remove ${node.id}   # if ${responder.name} has replaced it`];
 }
 
 function formatPortCheckCommand({ url }: ObservedNode): string {
@@ -217,16 +214,13 @@ function suggestCertificateFix(
   cause: DenialCause | undefined,
   suspectRejecterName: string | undefined,
 ): Suggestion {
-  // An `authority` suggestion (below) is a `raft` command that needs the directory of the CA.
-  if (cause === 'server-without-tls') return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
+  if (cause === 'server-without-tls') return `Restart it with --tls FILE, on the machine of ${node.name}.`;
   if (cause === 'client-without-tls')
-    return { text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.` };
+    return `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`;
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
-    return {
-      text: `raft tls show FILE   # for the file of ${node.name} and that of ${suspectRejecterName}: they need the same authority`,
-    };
+    return `raft tls show FILE   # for the file of ${node.name} and that of ${suspectRejecterName}: they need the same authority`;
   return {
-    authority: 'tls renew',
+    authorityArgs: 'tls renew',
     fallbackText: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
   };
 }
@@ -259,7 +253,7 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
   const affected = expiring.map(({ node }) => node);
   const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
   const suggestion = {
-    authority: 'tls renew',
+    authorityArgs: 'tls renew',
     fallbackText: 'raft tls renew   # then copy the new files over the old ones on each machine',
   };
   return [

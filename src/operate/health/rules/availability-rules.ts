@@ -46,9 +46,7 @@ const REPAIR_SUGGESTION: Suggestion = {
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
-const OTHER_HOST_SUGGESTION: Suggestion = {
-  text: 'Run this command on another machine: the network of this one may be down or slow.',
-};
+const OTHER_HOST_SUGGESTION = 'Run this command on another machine: the network of this one may be down or slow.';
 
 export const HEAL_SUGGESTION: Suggestion = { localClusterArgs: 'cluster heal', fallbackText: 'raft cluster heal' };
 
@@ -68,7 +66,7 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
   const nodeArguments = incompatible.map(({ name }) => name).join(' ');
   const suggestions: readonly Suggestion[] = [
     { localClusterArgs: `cluster stop ${nodeArguments}`, fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
-    { text: 'Copy their data directories: the first release cannot open them after the next step.' },
+    'Copy their data directories: the first release cannot open them after the next step.',
     {
       localClusterArgs: `cluster start ${nodeArguments}   # with this release`,
       fallbackText: `Start ${formatNodeNames(incompatible)} with this release.`,
@@ -163,9 +161,7 @@ export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: rea
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
-  return {
-    text: `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: answers within a second?`,
-  };
+  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: answers within a second?`;
 }
 
 /** Reports a membership change (§6) that is waiting for unresponsive nodes. */
@@ -194,7 +190,7 @@ export function findMissingNodes(observation: Observation, explained: ReadonlySe
   return missing.map((node): Finding => {
     if (node.state === 'starting') {
       const message = `${node.name} ${describeProbeFailure([node])}.`;
-      const suggestion = { text: 'Wait until it follows the leader.' };
+      const suggestion = 'Wait until it follows the leader.';
       return { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] };
     }
     const subject = node.id === formerLeaderId ? `${node.name}, the previous leader,` : node.name;
@@ -228,7 +224,7 @@ export function findPartitionedFollowers(
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
   const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const dnsSuggestion = { text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}` };
+  const dnsSuggestion = `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`;
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
   // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
   const isLeaderReachable = cutOff.every((node) =>
@@ -257,7 +253,7 @@ export function findMissingLeader(
 ): readonly Finding[] {
   if (leader !== null || unresponsiveLeader !== null || membershipSource === null || explained.size > 0) return [];
   const message = 'No leader: an election is in progress.';
-  return [{ code: 'no-leader', nodes: [], message, suggestions: [{ raft: 'top' }] }];
+  return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
 }
 
 /** Returns the number of leaders elected in the last minute, or 0 if that is too few to be a problem. */
@@ -276,9 +272,7 @@ export function findFrequentElections(observation: Observation): readonly Findin
   const leaderChanges = countFrequentElections(observation);
   if (leaderChanges === 0) return [];
   const message = `The leader changed ${leaderChanges} times in the last minute.`;
-  const suggestion = {
-    text: 'Start the nodes with a longer --election-timeout-ms if their network or machines are slow.',
-  };
+  const suggestion = 'Start the nodes with a longer --election-timeout-ms if their network or machines are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 }
 
@@ -320,22 +314,18 @@ export function findUnresponsiveLeader(
     'It is unknown whether clients can write; those that are already connected to it may.';
   const checkSuggestion: Suggestion =
     node.state === 'silent'
-      ? {
-          text: `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`,
-        }
-      : {
-          text: `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`,
-        };
+      ? `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`
+      : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other));
   const restartSuggestions: readonly Suggestion[] = isMajority(otherVoters, membershipSource?.members ?? [])
-    ? [{ text: `If neither helps, restart ${node.name}: the others then elect another leader.` }]
+    ? [`If neither helps, restart ${node.name}: the others then elect another leader.`]
     : [];
   return [
     {
       code: 'leader-silent',
       nodes: [node],
       message,
-      suggestions: [{ raft: 'leader transfer' }, checkSuggestion, ...restartSuggestions],
+      suggestions: ['raft leader transfer', checkSuggestion, ...restartSuggestions],
     },
   ];
 }
@@ -365,9 +355,7 @@ export function findMajorityOutOfReach(
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
   const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
-  const checkSuggestion: Suggestion = {
-    text: `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`,
-  };
+  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`;
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 
@@ -390,7 +378,5 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
 
 function suggestAddingNode({ url, report }: NodeWithReport, knowsMemberAddress: boolean): Suggestion {
   const addCommand = `config add ${report.status.id}=${url}`;
-  return knowsMemberAddress
-    ? { raft: addCommand }
-    : { text: `raft ${addCommand} --server URL   # the address of a member` };
+  return knowsMemberAddress ? `raft ${addCommand}` : `raft ${addCommand} --server URL   # the address of a member`;
 }

@@ -8,8 +8,8 @@ import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** For when the nodes with an intact log are not a majority. */
 const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
-  { raft: 'snapshot save backup.snapshot   # before you stop any of them' },
-  { text: 'Then start a new cluster from the backup: raft snapshot restore --help' },
+  'raft snapshot save backup.snapshot   # before you stop any of them',
+  'Then start a new cluster from the backup: raft snapshot restore --help',
 ];
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
@@ -32,16 +32,14 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
       nodes: outdated,
       message: `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${witnesses}.`,
       suggestions: [
-        {
-          text: `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
-        },
-        { text: `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:` },
+        `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
+        `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
         {
           localClusterArgs: 'recover plan',
           fallbackText:
             'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
         },
-        { text: `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.` },
+        `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
       ],
     },
   ];

@@ -12,7 +12,7 @@ export function findOtherMachines(observation: Observation, explained: ReadonlyS
   const nodes = members.filter((node) => getMachine(node) !== observation.membershipSource?.machine);
   const message = `The members run different state machines: ${describeMachines(members)}.`;
   const text = 'Remove the nodes with the wrong machine, and add new ones with the right one.';
-  return [{ code: 'machines-differ', nodes, message, suggestions: [{ text }] }];
+  return [{ code: 'machines-differ', nodes, message, suggestions: [text] }];
 }
 
 /** Reports unnamed machines beside named ones. They work together, but only the user knows if they are the same. */
@@ -22,7 +22,7 @@ export function findUnnamedMachines(observation: Observation): readonly Finding[
   if (nodes.length === 0 || nodes.length === members.length) return [];
   const message = `The members may run different state machines: ${describeMachines(members)}.`;
   const text = `Check that the program of ${formatNodeNames(nodes)} passes the same machine to createServer.`;
-  return [{ code: 'machine-unnamed', nodes, message, suggestions: [{ text }] }];
+  return [{ code: 'machine-unnamed', nodes, message, suggestions: [text] }];
 }
 
 function listRunningMembers({ nodes, membershipSource }: Observation): readonly ObservedNode[] {

@@ -87,9 +87,7 @@ function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
 
 function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
   const reverseNote = worksInReverse === false ? `, and that of ${to.name} to ${stripScheme(from.url)}` : '';
-  return {
-    text: `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`,
-  };
+  return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`;
 }
 
 /** Reports latency so high that a few late messages cause an election. Skips nodes that are already `explained`. */
@@ -104,12 +102,8 @@ export function findSlowNetwork(
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
   const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are lost.`;
   const suggestions = [
-    {
-      text: `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
-    },
-    {
-      text: `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
-    },
+    `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
+    `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
   ];
   // Without a leader, list no node: that would suppress the finding of `findMissingLeader`.
   return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];

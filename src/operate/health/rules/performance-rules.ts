@@ -30,9 +30,7 @@ export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   if (full.length === 0) return [];
   const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
   const suggestions = [
-    {
-      text: `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
-    },
+    `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
   ];
   return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
@@ -43,7 +41,7 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
     const { failure } = node.report.stats.disk;
     if (failure === undefined) return [];
     const message = `The disk of ${node.name} refuses writes: ${failure}.`;
-    const suggestion = { text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?` };
+    const suggestion = `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?`;
     return [{ code: 'disk-fails', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -71,9 +69,9 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
       ? `A write of ${nodeLabel} takes ${slowWrites.tookMs} ms: its disk is slow, or it gets too little processor time.`
       : `The disk of ${nodeLabel} ${symptom}.`;
     const suggestions = [
-      ...(isLeader && wouldTransferHelp ? [{ raft: 'leader transfer' }] : []),
-      { text: `iostat -x 1   # on the machine of ${node.name}` },
-      ...(mayLackCpu ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }] : []),
+      ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
+      `iostat -x 1   # on the machine of ${node.name}`,
+      ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine`] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions }];
   });
@@ -88,7 +86,7 @@ export function findOverload({ leader, nodes }: Observation, explained: Readonly
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
   const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
-  const suggestion = { text: 'Send fewer commands at a time, or combine several changes in one.' };
+  const suggestion = 'Send fewer commands at a time, or combine several changes in one.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
 
@@ -108,7 +106,7 @@ export function findCpuStarvation(
     const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
     const message = `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
-    const suggestion = { text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}` };
+    const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`;
     return { code: 'starved', nodes: [node], message, suggestions: [suggestion] };
   });
 }
@@ -121,7 +119,7 @@ export function findLaggingNodes(observation: Observation, explained: ReadonlySe
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
-    const waitSuggestions = [{ text: 'Wait: it catches up by itself.' }];
+    const waitSuggestions = ['Wait: it catches up by itself.'];
     if (snapshotBytes !== null) {
       const message = `${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`;
       return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
@@ -137,9 +135,7 @@ export function findLaggingNodes(observation: Observation, explained: ReadonlySe
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
       const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(missingEntries, 'entry', 'entries')}.${writesNote}`;
-      const recheckSuggestion = {
-        text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
-      };
+      const recheckSuggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
       return [{ code: 'node-behind', nodes: [node], message, suggestions: [recheckSuggestion] }];
     }
     if (stats.queues.applies < BEHIND_UNAPPLIED_ENTRIES) return [];
@@ -158,10 +154,7 @@ export function findFullState({ leader, nodes }: Observation): readonly Finding[
   const { bytesMax } = leader.stats.state;
   const message = `The state has reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB, so only deletes are accepted.`;
   const leaderNodes = nodes.filter(({ report }) => report === leader);
-  const suggestions = [
-    { text: 'Delete keys that are no longer needed: raft kv delete KEY' },
-    ...suggestMoreMemory(bytesMax),
-  ];
+  const suggestions = ['Delete keys that are no longer needed: raft kv delete KEY', ...suggestMoreMemory(bytesMax)];
   return [{ code: 'state-full', nodes: leaderNodes, message, suggestions }];
 }
 
@@ -211,9 +204,9 @@ export function findWatchOverload(observation: Observation, explained: ReadonlyS
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
-        ? [{ raft: 'leader transfer   # the watches stay here' }]
+        ? ['raft leader transfer   # the watches stay here']
         : []),
-      { text: 'Watch a prefix instead of many keys, or open watches on other nodes.' },
+      'Watch a prefix instead of many keys, or open watches on other nodes.',
     ];
     return [{ code: 'many-watches', nodes: [node], message, suggestions }];
   });

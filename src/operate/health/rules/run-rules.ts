@@ -35,13 +35,10 @@ export function runRules<Rule, Node extends ObservedNode>(
   }));
 }
 
-/** `raft`, `authority` and `localClusterArgs` each hold the arguments of a `raft` command. */
 function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
-  if ('text' in suggestion) return suggestion.text;
-  if ('raft' in suggestion) return `raft ${suggestion.raft}`;
-  if ('authority' in suggestion)
-    return tlsDirectory === undefined
-      ? suggestion.fallbackText
-      : `raft ${suggestion.authority} ${quoteShellArg(tlsDirectory)}`;
-  return isLocal ? `raft ${suggestion.localClusterArgs}` : suggestion.fallbackText;
+  if (typeof suggestion === 'string') return suggestion;
+  if ('localClusterArgs' in suggestion)
+    return isLocal ? `raft ${suggestion.localClusterArgs}` : suggestion.fallbackText;
+  const { authorityArgs, fallbackText } = suggestion;
+  return tlsDirectory === undefined ? fallbackText : `raft ${authorityArgs} ${quoteShellArg(tlsDirectory)}`;
 }
