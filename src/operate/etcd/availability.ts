@@ -21,8 +21,8 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const votingMembers = observation.members.filter(({ isLearner }) => !isLearner);
   const voterCount = votingMembers.length + observation.unknownPeerCount;
   const quorum = getQuorumSize(voterCount);
-  const serving = votingMembers.filter((member) => isServing(member, observation));
-  const disconnectedFollowers = serving.filter(
+  const servingVoters = votingMembers.filter((member) => isServing(member, observation));
+  const disconnectedFollowers = servingVoters.filter(
     (member) => member.isMissingPeerTraffic && member !== observation.leader,
   );
   // Disconnected followers cannot vote for each other: exclude all but one of them, but at least one.
@@ -30,10 +30,12 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   return {
     voterCount,
     quorum,
-    servingVoters: serving,
-    toleratedFailures: Math.max(0, serving.length - excludedCount - quorum),
+    servingVoters,
+    toleratedFailures: Math.max(0, servingVoters.length - excludedCount - quorum),
     disconnectedFollowers,
-    notServingVoters: votingMembers.filter((member) => isKnownNotServing(member, observation)),
+    notServingVoters: votingMembers.filter((member) =>
+      isMemberRunning(member) ? !servingVoters.includes(member) : isDown(member),
+    ),
   };
 }
 
@@ -49,7 +51,7 @@ export function classifyEtcdWrites(observation: EtcdObservation): ClusterOvervie
   // If all members refuse connections, no peer can confirm that they are down, but clients have nowhere to write.
   const refusesConnections = ({ probeFailure, clientUrls }: EtcdMember) =>
     probeFailure?.type === 'refused' && clientUrls.length > 0;
-  if (members.length > 0 && members.every(refusesConnections)) return 'refused';
+  if (members.every(refusesConnections)) return 'refused';
   return notServingVoters.length > voterCount - quorum ? 'refused' : 'unknown';
 }
 
@@ -75,8 +77,4 @@ function isServing(member: EtcdMember, { leader, hasLeader }: EtcdObservation): 
   // The peers receive nothing from this follower, so its acknowledgements do not reach the leader.
   if (member !== leader && member.isHeard === false) return false;
   return reported.hasLeader && (reported.leaderId === null || leader === null || reported.leaderId === leader.id);
-}
-
-function isKnownNotServing(member: EtcdMember, observation: EtcdObservation): boolean {
-  return isMemberRunning(member) ? !isServing(member, observation) : isDown(member);
 }

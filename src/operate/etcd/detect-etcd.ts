@@ -1,7 +1,7 @@
 // Detects which program listens at the given addresses: etcd, one of our own nodes, or Consul, Nomad or Vault.
 
 import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
-import { type HttpGet, identifyProgram } from '../../client/node-probe.ts';
+import { identifyProgram } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -48,20 +48,13 @@ export async function detectEtcd(
     hasResponse ||= probeResult !== undefined;
     if (probeResult === 'grpc') grpcUrl = url;
     if (probeResult === 'other') {
-      const probeUrl = needsHttps ? toHttpsUrl(url) : url;
-      const createGetter = (sender: MemberClient) => (path: string) =>
-        sender.send(probeUrl, { ...ETCD_REQUESTS.version, path }, { timeoutMs: PROBE_TIMEOUT_MS });
-      const status = await probeHashicorpServer(
-        probeUrl,
-        createGetter(unverifiedClient),
-        createGetter(verifyingClient),
-      );
+      const status = await probeHashicorpServer(needsHttps ? toHttpsUrl(url) : url, unverifiedClient, verifyingClient);
       if (status !== undefined) hashicorpStatuses.set(url, status);
     }
+    if (probeResult === 'node') return probeResult;
+    if (probeResult === 'etcd') return needsHttps ? urls.map(toHttpsUrl) : urls;
     // Reject an inconclusive probe, so that `Promise.any` waits for another address.
-    if (typeof probeResult !== 'boolean') throw new Error('no answer');
-    // `node` means one of our own nodes; a list of URLs means etcd.
-    return !probeResult ? ('node' as const) : needsHttps ? urls.map(toHttpsUrl) : urls;
+    throw new Error('no answer');
   });
   const detected = await Promise.any(probes).catch(() => undefined);
   unverifiedClient.close();
@@ -93,22 +86,21 @@ function createUnsupportedProgramError(
 }
 
 /**
- * Identifies the program by `/version`. Returns true for etcd, false for other JSON (as from our own nodes), `other`
- * for a response that is not JSON, `grpc` if it speaks only HTTP/2, `closed` if it closed the connection after the
- * request, and undefined if nothing responds.
+ * What responds at an address. `node`: any JSON that is not etcd's, as from our own nodes. `other`: a response that
+ * is not JSON. `grpc`: the server speaks only HTTP/2. `closed`: it closed the connection after the request.
  */
-async function probeVersion(
-  client: MemberClient,
-  url: string,
-): Promise<boolean | 'closed' | 'grpc' | 'other' | undefined> {
+type Responder = 'etcd' | 'node' | 'other' | 'grpc' | 'closed';
+
+/** Identifies the program by `/version`. Returns undefined if nothing responds. */
+async function probeVersion(client: MemberClient, url: string): Promise<Responder | undefined> {
   const exchange = await client.send(url, ETCD_REQUESTS.version, { timeoutMs: PROBE_TIMEOUT_MS });
   if (exchange.type === 'answered') {
     const json = tryParseJsonBytes(exchange.body);
-    if (json !== undefined) return getField(json, 'etcdserver') !== undefined;
+    if (json !== undefined) return getField(json, 'etcdserver') === undefined ? 'node' : 'etcd';
     // An address from `--listen-metrics-urls` does not serve `/version`.
     const metrics = await client.send(url, ETCD_REQUESTS.metrics, { timeoutMs: PROBE_TIMEOUT_MS });
     if (metrics.type === 'failed') return undefined;
-    return parsePrometheusText(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
+    return parsePrometheusText(decodeUtf8(metrics.body)) === undefined ? 'other' : 'etcd';
   }
   if (exchange.code === HTTP2_ONLY_CODE) return 'grpc';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
@@ -118,20 +110,22 @@ function toHttpsUrl(url: string): string {
   return url.replace(/^http:/, 'https:');
 }
 
-/** Probes for Consul, Nomad or Vault. `getUnverified` accepts any certificate, so it only identifies them. */
+/** Probes for Consul, Nomad or Vault. `unverifiedClient` accepts any certificate, so it only identifies them. */
 async function probeHashicorpServer(
   url: string,
-  getUnverified: HttpGet,
-  getVerified: HttpGet,
+  unverifiedClient: MemberClient,
+  verifyingClient: MemberClient,
 ): Promise<HashicorpStatus | undefined> {
-  const program = await identifyProgram(getUnverified);
+  const get = (path: string, client = verifyingClient) =>
+    client.send(url, { ...ETCD_REQUESTS.version, path }, { timeoutMs: PROBE_TIMEOUT_MS });
+  const program = await identifyProgram((path) => get(path, unverifiedClient));
   if (program === undefined || program === 'etcd') return undefined;
   const address = quoteShellArg(url);
   const buildStatus = (state: string, ...commands: string[]) => ({
     description: `${program} at ${url} ${state}.`,
     commands,
   });
-  const statusExchange = await getVerified(program === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
+  const statusExchange = await get(program === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
   const json = statusExchange.type === 'answered' ? tryParseJsonBytes(statusExchange.body) : undefined;
   const unknownStateText =
     statusExchange.type === 'failed' ? `is in an unknown state: ${statusExchange.reason}` : undefined;
@@ -148,22 +142,15 @@ async function probeHashicorpServer(
   const formatVaultCommand = (command: string) => `vault ${command} -address=${address}`;
   if (unknownStateText !== undefined) return buildStatus(unknownStateText, formatVaultCommand('status'));
   if (getField(json, 'initialized') === false) return buildStatus('is not initialized', formatVaultCommand('status'));
-  if (getField(json, 'sealed') === true)
-    return buildStatus(
-      'is sealed',
-      formatVaultCommand(getField(json, 'type') === 'shamir' ? 'operator unseal' : 'status'),
-    );
+  const sealCommand = getField(json, 'type') === 'shamir' ? 'operator unseal' : 'status';
+  if (getField(json, 'sealed') === true) return buildStatus('is sealed', formatVaultCommand(sealCommand));
   if (getField(json, 'storage_type') !== 'raft')
     return buildStatus('does not report Raft as its storage', formatVaultCommand('status'));
-  const leaderExchange = await getVerified('/v1/sys/leader');
+  const leaderExchange = await get('/v1/sys/leader');
   const leader =
     leaderExchange.type === 'answered' ? getField(tryParseJsonBytes(leaderExchange.body), 'leader_address') : undefined;
-  return leader
-    ? buildStatus(
-        describeReportedLeader(leader),
-        `${formatVaultCommand('operator raft list-peers')}   # needs a token, and a leader that runs`,
-      )
-    : buildStatus(describeReportedLeader(leader), formatVaultCommand('status'));
+  const listPeers = `${formatVaultCommand('operator raft list-peers')}   # needs a token, and a leader that runs`;
+  return buildStatus(describeReportedLeader(leader), leader ? listPeers : formatVaultCommand('status'));
 }
 
 /** Describes the leader that a server reports, which may no longer be running. */

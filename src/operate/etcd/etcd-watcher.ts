@@ -10,9 +10,10 @@ import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdct
 import { collectEtcdEvents } from './events.ts';
 import { EtcdLogin } from './login.ts';
 import { MemberClient, type MemberTlsOptions } from './member-client.ts';
-import { buildEtcdObservation, type EtcdObservation, isMemberRunning, type MemberPollResult } from './observation.ts';
+import { buildEtcdObservation, type EtcdObservation, type MemberPollResult } from './observation.ts';
 import { buildEtcdOverview } from './overview.ts';
 import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './poll-member.ts';
+import type { EtcdCredentials } from './requests.ts';
 import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_500;
@@ -34,7 +35,7 @@ export interface EtcdTarget {
   readonly urls: readonly string[];
   readonly tls?: MemberTlsOptions;
   /** The etcd user to log in as. Each login appends an entry to the cluster's log. */
-  readonly credentials?: { readonly name: string; readonly password: string } | undefined;
+  readonly credentials?: EtcdCredentials | undefined;
   readonly etcdctl: EtcdctlOptions;
 }
 
@@ -64,22 +65,19 @@ export class EtcdWatcher {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
       // Poll the responsive members again, to see which still hear from the failed one, and who leads now.
       if (this.#hasNewProblem(this.#lastObservation)) {
-        await this.#pollResponsive(0);
+        await this.#pollResponsive();
         await delay(SECOND_READING_DELAY_MS);
-        await this.#pollResponsive(0);
+        await this.#pollResponsive();
       }
     }
     const observation = this.#buildObservation();
     this.#throwIfForbidden();
     const events = collectEtcdEvents(observation, this.#lastObservation);
     this.#recordObservation(observation);
-    const pollHistory = {
-      leaderForMs: this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs,
-      events,
-    };
+    const leaderForMs = this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs;
     const { etcdctl } = this.#target;
     const needsRoot = this.#listSuccessfulPolls().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
-    const overview = buildEtcdOverview(observation, pollHistory, (members, command) =>
+    const overview = buildEtcdOverview(observation, { leaderForMs, events }, (members, command) =>
       formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
     );
     const { system } = overview;
@@ -98,13 +96,13 @@ export class EtcdWatcher {
     await this.#pollAll(waitMs, 0);
     if (this.#listSuccessfulPolls().length === 0) return;
     // Followers exchange only keep-alives, so it takes longer to see whether they hear from each other.
-    const hasSeveralFollowers = this.#buildObservation().members.filter(isMemberRunning).length > 2;
+    const hasSeveralFollowers = this.#buildObservation().running.length > 2;
     await delay(hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
-    await this.#pollResponsive(0);
+    await this.#pollResponsive();
     const deadlineAtMs = performance.now() + ELECTION_WAIT_MS;
     while (this.#isElecting() && performance.now() < deadlineAtMs) {
       await delay(ELECTION_POLL_MS);
-      await this.#pollResponsive(0);
+      await this.#pollResponsive();
     }
   }
 
@@ -120,38 +118,38 @@ export class EtcdWatcher {
 
   /** Whether a new leader is likely soon: there is none, and a majority of voters is up. */
   #isElecting(): boolean {
-    const { members, hasLeader, leader } = this.#buildObservation();
+    const { members, running, hasLeader, leader } = this.#buildObservation();
     const voters = members.filter(({ isLearner }) => !isLearner);
     const upCount = voters.filter((member) => !isDown(member)).length;
     const isLeaderless = !hasLeader || (leader !== null && isDown(leader));
-    return members.some(isMemberRunning) && isLeaderless && 2 * upCount > voters.length;
+    return running.length > 0 && isLeaderless && 2 * upCount > voters.length;
   }
 
   /** Polls the given addresses, then the other members' client URLs. Reuses metrics up to `metricsMaxAgeMs` old. */
   async #pollAll(waitMs: number, metricsMaxAgeMs: number): Promise<void> {
     const startedAtMs = performance.now();
     const { urls } = this.#target;
-    await this.#pollAddresses(urls, { waitMs, freshSinceMs: startedAtMs, metricsMaxAgeMs });
+    await this.#pollAddresses(urls, { waitMs, freshSinceMs: startedAtMs }, metricsMaxAgeMs);
     const { members } = this.#buildObservation();
     const advertisedUrls = members.flatMap(({ pollResult, clientUrls }) =>
       pollResult === undefined || !urls.includes(pollResult.url) ? clientUrls : [],
     );
-    await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: startedAtMs, metricsMaxAgeMs });
+    await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: startedAtMs }, metricsMaxAgeMs);
     this.#poller.retainOnly([...urls, ...advertisedUrls]);
   }
 
-  /** Polls only the addresses that responded last time. The others would time out again. */
-  async #pollResponsive(metricsMaxAgeMs: number): Promise<void> {
+  /** Fetches new metrics from the addresses that responded last time. The others would time out again. */
+  async #pollResponsive(): Promise<void> {
     const urls = this.#listSuccessfulPolls().map(({ url }) => url);
-    await this.#pollAddresses(urls, { waitMs: RESPONSE_TIMEOUT_MS, freshSinceMs: performance.now(), metricsMaxAgeMs });
+    await this.#pollAddresses(urls, { waitMs: RESPONSE_TIMEOUT_MS, freshSinceMs: performance.now() }, 0);
   }
 
-  #pollAddresses(urls: readonly string[], options: PollOptions & { readonly metricsMaxAgeMs: number }): Promise<void> {
+  #pollAddresses(urls: readonly string[], options: PollOptions, metricsMaxAgeMs: number): Promise<void> {
     const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
       initial: { url, failure, readings: [] },
-      send: () => this.#queryMember(url, options.metricsMaxAgeMs),
+      send: () => this.#queryMember(url, metricsMaxAgeMs),
     }));
     return this.#poller.poll(requests, options);
   }

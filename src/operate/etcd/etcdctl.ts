@@ -20,7 +20,7 @@ export function formatEtcdctlCommand(
   const asVariables = settings.filter(([name]) => flagsFromEnvironment.includes(name));
   const asFlags = settings.filter(([name]) => !flagsFromEnvironment.includes(name));
   return [
-    ...asVariables.map(([name, value]) => `${toEnvironmentVariable(name)}=${quoteShellArg(value)}`),
+    ...asVariables.map(([name, value]) => `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}=${quoteShellArg(value)}`),
     'etcdctl',
     ...asFlags.map(([name, value]) => `--${name}=${quoteShellArg(value)}`),
     command,
@@ -32,10 +32,6 @@ export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
   return options.flagsFromEnvironment.includes('user')
     ? options
     : { ...options, flags: { ...options.flags, user: 'root' } };
-}
-
-function toEnvironmentVariable(name: string): string {
-  return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
 /** The gRPC URL can differ from the polled one: `--listen-client-http-urls` moves HTTP to another port. */

@@ -1,6 +1,7 @@
 import type { ClusterEvent } from '../health/overview.ts';
 import { getGauge } from './metrics.ts';
-import type { EtcdMember, EtcdObservation } from './observation.ts';
+import type { EtcdObservation } from './observation.ts';
+import { getLatestMetrics } from './observation.ts';
 
 /** Returns each member's process start, and any change of leader since the previous poll, newest first. */
 export function collectEtcdEvents(
@@ -9,10 +10,10 @@ export function collectEtcdEvents(
 ): readonly ClusterEvent[] {
   const { atMs, leader, members } = current;
   const events = members.flatMap((member): readonly ClusterEvent[] => {
-    const startedAtMs = getStartTimeMs(member);
+    const startSeconds = getGauge(getLatestMetrics(member.pollResult), 'process_start_time_seconds');
     // `leaderlessMs` is the time from the start until the member found a leader. etcd does not report it, so use 0.
     const details = { type: 'started', message: 'started', leaderlessMs: 0 } as const;
-    return startedAtMs === undefined ? [] : [{ atMs: startedAtMs, node: member.name, ...details }];
+    return startSeconds === null ? [] : [{ atMs: Math.round(1000 * startSeconds), node: member.name, ...details }];
   });
   if (previous !== undefined && leader !== null && leader.id !== previous.leader?.id) {
     const term = Math.max(0, ...members.map(({ reported }) => reported?.term ?? 0));
@@ -25,10 +26,4 @@ export function collectEtcdEvents(
     );
   }
   return events.sort((a, b) => b.atMs - a.atMs);
-}
-
-/** Returns when a member's process started, in milliseconds since 1970. */
-function getStartTimeMs({ pollResult }: EtcdMember): number | undefined {
-  const seconds = getGauge(pollResult?.readings.at(-1)?.metrics, 'process_start_time_seconds');
-  return seconds === null ? undefined : Math.round(1000 * seconds);
 }

@@ -2,6 +2,7 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
+import type { EtcdCredentials } from './requests.ts';
 import { buildLoginRequest } from './requests.ts';
 
 const LOGIN_TIMEOUT_MS = 2_500;
@@ -11,7 +12,7 @@ const RETRY_INTERVAL_MS = 5_000;
 
 /** Obtains and renews an etcd auth token on demand. */
 export class EtcdLogin {
-  readonly #credentials: { readonly name: string; readonly password: string };
+  readonly #credentials: EtcdCredentials;
   readonly #client: Pick<MemberClient, 'send'>;
   readonly #urls: readonly string[];
   #token: string | undefined;
@@ -19,11 +20,7 @@ export class EtcdLogin {
   #pendingLogin: Promise<void> | undefined;
   #lastAttemptAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    client: Pick<MemberClient, 'send'>,
-    urls: readonly string[],
-    credentials: { readonly name: string; readonly password: string },
-  ) {
+  constructor(client: Pick<MemberClient, 'send'>, urls: readonly string[], credentials: EtcdCredentials) {
     this.#credentials = credentials;
     this.#client = client;
     this.#urls = urls;
@@ -55,8 +52,7 @@ export class EtcdLogin {
   }
 
   async #authenticate(): Promise<void> {
-    const { name, password } = this.#credentials;
-    const request = buildLoginRequest(name, password);
+    const request = buildLoginRequest(this.#credentials);
     for (const url of this.#urls) {
       const exchange = await this.#client.send(url, request, { timeoutMs: LOGIN_TIMEOUT_MS });
       // Try the next member: one without a leader cannot authenticate.
@@ -70,7 +66,7 @@ export class EtcdLogin {
       }
       const reason = String(getField(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
       const explanation = reason === '' ? `HTTP status ${exchange.status}` : reason;
-      throw new RaftError('not-permitted', `${url} does not log in ${name}: ${explanation}.`);
+      throw new RaftError('not-permitted', `${url} does not log in ${this.#credentials.name}: ${explanation}.`);
     }
   }
 }

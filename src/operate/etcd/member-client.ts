@@ -54,12 +54,11 @@ export class MemberClient {
       responseBytesMax: bytesMax,
     };
     // `expectedCluster` is undefined because only our own nodes check a cluster id.
-    const exchange = await sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, httpRequest);
+    const sendOnce = () => sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, httpRequest);
+    const exchange = await sendOnce();
     // Retry a read once: the member may have closed the idle connection.
     const wasReset = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
-    return wasReset && request.writes !== true
-      ? sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, httpRequest)
-      : exchange;
+    return wasReset && request.writes !== true ? sendOnce() : exchange;
   }
 
   /** Undefined without TLS. */

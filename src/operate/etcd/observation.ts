@@ -5,6 +5,7 @@ import { stripScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
+import { classifyNodeState } from '../health/observation.ts';
 import { getGauge, getMetricLabel, type MetricSample, type Metrics, type MetricsReading } from './metrics.ts';
 import type { EtcdAlarm, EtcdStatus, ListedMember } from './responses.ts';
 import { parseAlarms } from './responses.ts';
@@ -40,6 +41,10 @@ export interface MemberPollResult {
   /** The validity period of the member's TLS certificate. */
   readonly validity?: Validity | undefined;
   readonly clock?: ClockOffset | undefined;
+}
+
+export function getLatestMetrics(pollResult: MemberPollResult | undefined): Metrics | undefined {
+  return pollResult?.readings.at(-1)?.metrics;
 }
 
 /** What a running member reports in its status, or else in its metrics. A value is null if neither has it. */
@@ -96,6 +101,8 @@ export interface EtcdObservation {
   readonly atMs: number;
   readonly clusterId: string | null;
   readonly members: readonly EtcdMember[];
+  /** The members that responded to this host. */
+  readonly running: readonly RunningMember[];
   /** The leader named in the highest term. It may be unresponsive. */
   readonly leader: EtcdMember | null;
   /** Whether some member follows a leader, even if it does not report which. */
@@ -121,67 +128,36 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   const isOtherCluster = ({ status }: MemberPollResult) => status !== undefined && status.clusterId !== clusterId;
   const clusterResults = pollResults.filter((result) => !isOtherCluster(result));
   const { splitBrainResults, memberList } = separateSplitBrain(clusterResults);
-  const identified = clusterResults.flatMap(identifyResult);
+  const identified = clusterResults.flatMap((pollResult) => {
+    const id = getMemberId(pollResult);
+    return id === null ? [] : [{ id, pollResult }];
+  });
   const isRemoved = ({ id }: { readonly id: string }) =>
     memberList.length > 0 && memberList.every((each) => each.id !== id);
-  const running = identified.filter((each) => !isRemoved(each));
-  const ids = new Set([...memberList, ...running].map(({ id }) => id));
-  const activePeerSamples = running.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
+  const responders = identified.filter((each) => !isRemoved(each));
+  const ids = new Set([...memberList, ...responders].map(({ id }) => id));
+  const activePeerSamples = responders.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
-  const mainGroup = running.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
+  const mainGroup = responders.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectReportedState(id, pollResult)));
-  const members = [...ids].map((id): EtcdMember => {
-    const listEntry = memberList.find((each) => each.id === id);
-    const pollResult = running.find((each) => each.id === id)?.pollResult;
-    const clientUrls = listEntry?.clientUrls ?? [];
-    const url = pollResult?.url ?? clientUrls[0] ?? listEntry?.peerUrls[0] ?? '';
-    const incomingLinks = activePeerSamples.filter(({ labels }) => labels.Remote === id);
-    const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
-    const failure =
-      pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
-    const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
-    const isHeardPerMetrics = isHeardByPeers(running, id, leaderId);
-    const isRecentlyGone = pollResult === undefined && isTrafficStillCounted(answeredAtMs, atMs);
-    const isHeard = isHeardPerMetrics === true && isRecentlyGone ? null : isHeardPerMetrics;
-    const peerReadings = running.filter((each) => each.id !== id).map((each) => each.pollResult.readings);
-    return {
-      id,
-      name: listEntry?.name || stripScheme(url),
-      url,
-      state: failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
-      report: null,
-      isLate: pollResult?.isLate === true,
-      answeredAtMs,
-      probeFailure: failure,
-      clock: pollResult?.clock,
-      reported: pollResult === undefined ? null : collectReportedState(id, pollResult),
-      pollResult,
-      isLearner: listEntry?.isLearner ?? pollResult?.status?.isLearner ?? isLearnerInMetrics(pollResult),
-      hasStarted,
-      peerUrls: listEntry?.peerUrls ?? [],
-      clientUrls,
-      isHeard,
-      isConnected:
-        isHeard ?? (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
-      isMissingPeerTraffic: pollResult !== undefined && isMissingKeepAlives(pollResult.readings, peerReadings),
-    };
-  });
+  const members = [...ids].map((id) => buildMember(id, { atMs, leaderId, memberList, clusterResults, responders }));
   // Without a member list, unidentified addresses cannot be matched to members, so each is listed by itself.
   const unidentified =
     memberList.length > 0
       ? []
       : clusterResults.filter((result) => getMemberId(result) === null).map(toUnidentifiedMember);
-  const reportedStates = members.flatMap((member) => member.reported ?? []);
+  const allMembers = [...members, ...unidentified].sort(compareNodes);
   const namedLeader = members.find(({ id }) => id === leaderId) ?? null;
   const isDeposed = namedLeader !== null && hasLostLeadership(namedLeader, members);
   return {
     atMs,
     clusterId,
-    members: [...members, ...unidentified].sort(compareNodes),
+    members: allMembers,
+    running: allMembers.filter(isMemberRunning),
     leader: isDeposed ? null : namedLeader,
-    hasLeader: !isDeposed && reportedStates.some(({ hasLeader }) => hasLeader),
+    hasLeader: !isDeposed && members.some(({ reported }) => reported?.hasLeader),
     alarms: dedupeAlarms(
-      running.flatMap(({ pollResult }) => pollResult.alarms ?? parseAlarms(pollResult.status?.errors ?? [])),
+      responders.flatMap(({ pollResult }) => pollResult.alarms ?? parseAlarms(pollResult.status?.errors ?? [])),
     ),
     // Each unidentified address may be one of the unknown peers, so do not count it twice.
     unknownPeerCount: Math.max(0, unknownPeerCount - unidentified.length),
@@ -194,38 +170,76 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   };
 }
 
-/** Pairs a result with its member's id. Returns an empty list if the id is unknown. */
-function identifyResult(pollResult: MemberPollResult) {
-  const id = getMemberId(pollResult);
-  return id === null ? [] : [{ id, pollResult }];
+/** What one poll has shown about the cluster as a whole. */
+interface ClusterPoll {
+  readonly atMs: number;
+  readonly leaderId: string | null;
+  readonly memberList: readonly ListedMember[];
+  readonly clusterResults: readonly MemberPollResult[];
+  /** The results that come from a known member. */
+  readonly responders: readonly { readonly id: string; readonly pollResult: MemberPollResult }[];
 }
 
-/** Treats the largest group as the cluster. Returns its member list, and the responses of the other groups. */
+function buildMember(id: string, { atMs, leaderId, memberList, clusterResults, responders }: ClusterPoll): EtcdMember {
+  const listEntry = memberList.find((each) => each.id === id);
+  const pollResult = responders.find((each) => each.id === id)?.pollResult;
+  const clientUrls = listEntry?.clientUrls ?? [];
+  const url = pollResult?.url ?? clientUrls[0] ?? listEntry?.peerUrls[0] ?? '';
+  const incomingLinks = responders
+    .flatMap((each) => getActivePeerSamples(each.pollResult))
+    .filter(({ labels }) => labels.Remote === id);
+  const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
+  const failure = pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
+  const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
+  const peerReadings = responders.filter((each) => each.id !== id).map((each) => each.pollResult.readings);
+  const heardByEachPeer = peerReadings.map((readings) => hasHeardFromPeer(readings, id, leaderId));
+  const isHeardPerMetrics = heardByEachPeer.includes(true) || (heardByEachPeer.includes(false) ? false : null);
+  const isRecentlyGone =
+    pollResult === undefined && answeredAtMs !== undefined && atMs - answeredAtMs < STALE_TRAFFIC_WINDOW_MS;
+  const isHeard = isHeardPerMetrics === true && isRecentlyGone ? null : isHeardPerMetrics;
+  return {
+    id,
+    name: listEntry?.name || stripScheme(url),
+    url,
+    state: failure !== undefined && isHeard === true ? 'unreachable' : classifyNodeState(null, failure),
+    report: null,
+    isLate: pollResult?.isLate === true,
+    answeredAtMs,
+    probeFailure: failure,
+    clock: pollResult?.clock,
+    reported: pollResult === undefined ? null : collectReportedState(id, pollResult),
+    pollResult,
+    isLearner:
+      listEntry?.isLearner ??
+      pollResult?.status?.isLearner ??
+      getGauge(getLatestMetrics(pollResult), 'etcd_server_is_learner') === 1,
+    hasStarted,
+    peerUrls: listEntry?.peerUrls ?? [],
+    clientUrls,
+    isHeard,
+    isConnected:
+      isHeard ?? (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
+    isMissingPeerTraffic: pollResult !== undefined && isMissingKeepAlives(pollResult.readings, peerReadings),
+  };
+}
+
+/** Treats the largest group as the cluster. Returns its newest member list, and the responses of the other groups. */
 function separateSplitBrain(results: readonly MemberPollResult[]) {
   const splitBrainResults = findMajorityGroups(results).slice(1).flat();
-  const memberList = findNewestMemberList(results.filter((result) => !splitBrainResults.includes(result)));
-  return { splitBrainResults, memberList };
+  const withList = results.filter((result) => result.members !== undefined && !splitBrainResults.includes(result));
+  const [newest] = withList.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0));
+  return { splitBrainResults, memberList: newest?.members ?? [] };
 }
 
-function getActivePeerSamples({ readings }: MemberPollResult): readonly MetricSample[] {
-  return readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
+/** Returns one sample for each peer (`Remote`) of a member: 1 if it has a connection to that peer, otherwise 0. */
+export function getActivePeerSamples(pollResult: MemberPollResult | undefined): readonly MetricSample[] {
+  return getLatestMetrics(pollResult)?.get('etcd_network_active_peers') ?? [];
 }
 
 /** Counts peers that appear only in the metrics. These include removed members, so prefer a member list. */
 function countUnknownPeers(activePeerSamples: readonly MetricSample[], knownIds: ReadonlySet<string>): number {
   const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
   return [...peerIds].filter((id) => !knownIds.has(id)).length;
-}
-
-/** Whether a member responded so recently that its peers' metrics may still show its traffic. */
-function isTrafficStillCounted(answeredAtMs: number | undefined, atMs: number): boolean {
-  return atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < STALE_TRAFFIC_WINDOW_MS;
-}
-
-function findNewestMemberList(pollResults: readonly MemberPollResult[]): readonly ListedMember[] {
-  const resultsWithList = pollResults.filter(({ members }) => members !== undefined);
-  const [newest] = resultsWithList.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0));
-  return newest?.members ?? [];
 }
 
 function isUnlisted({ url, failure }: MemberPollResult, memberList: readonly ListedMember[]): boolean {
@@ -254,33 +268,20 @@ function findMajorityGroups(pollResults: readonly MemberPollResult[]): readonly 
     .map(({ group }) => group);
 }
 
-/** Whether any other member receives messages from member `id`; null if unknown. */
-function isHeardByPeers(
-  running: readonly { readonly id: string; readonly pollResult: MemberPollResult }[],
-  id: string,
-  leaderId: string | null,
-): boolean | null {
-  const others = running.filter((each) => each.id !== id);
-  const heardByEachPeer = others.map(({ pollResult }) => hasHeardFromPeer(pollResult.readings, id, leaderId));
-  return heardByEachPeer.includes(true) ? true : heardByEachPeer.includes(false) ? false : null;
-}
-
-function getMemberId({ status, readings }: MemberPollResult): string | null {
-  return status?.id ?? getMetricLabel(readings.at(-1)?.metrics, 'etcd_server_id', 'server_id');
-}
-
-function isLearnerInMetrics(pollResult: MemberPollResult | undefined): boolean {
-  return getGauge(pollResult?.readings.at(-1)?.metrics, 'etcd_server_is_learner') === 1;
+function getMemberId(pollResult: MemberPollResult): string | null {
+  return pollResult.status?.id ?? getMetricLabel(getLatestMetrics(pollResult), 'etcd_server_id', 'server_id');
 }
 
 function collectReportedState(id: string, { status, readings }: MemberPollResult): ReportedState {
   const metrics = readings.at(-1)?.metrics;
   const getValue = (name: string) => getGauge(metrics, name);
+  // A follower's metrics do not name the leader.
+  const leaderIdInMetrics = getValue('etcd_server_is_leader') === 1 ? id : null;
   return {
     version: status?.version ?? getMetricLabel(metrics, 'etcd_server_version', 'server_version'),
     clusterVersion: getMetricLabel(metrics, 'etcd_cluster_version', 'cluster_version'),
     hasLeader: status === undefined ? getValue('etcd_server_has_leader') === 1 : status.leaderId !== null,
-    leaderId: status === undefined ? getIdIfLeader(id, metrics) : status.leaderId,
+    leaderId: status === undefined ? leaderIdInMetrics : status.leaderId,
     term: status?.term ?? null,
     revision: status?.revision ?? getValue('etcd_debugging_mvcc_current_revision'),
     commitIndex: status?.commitIndex ?? getValue('etcd_server_proposals_committed_total'),
@@ -290,11 +291,6 @@ function collectReportedState(id: string, { status, readings }: MemberPollResult
     dbBytesInUse: getValue('etcd_mvcc_db_total_size_in_use_in_bytes') ?? status?.dbBytesInUse ?? null,
     quotaBytes: getValue('etcd_server_quota_backend_bytes'),
   };
-}
-
-/** Returns `id` if the metrics show that this member is leader. A follower's metrics do not name the leader. */
-function getIdIfLeader(id: string, metrics: Metrics | undefined): string | null {
-  return getGauge(metrics, 'etcd_server_is_leader') === 1 ? id : null;
 }
 
 /** Trusts the member with the highest term: a partitioned leader may still report itself in an earlier one. */
@@ -313,8 +309,7 @@ function hasLostLeadership(
 ): boolean {
   if (reported === null) return false;
   // Also check the leader's own connections: one direction is enough for it to keep leading.
-  const outgoingLinks = pollResult?.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
-  const isIsolated = isConnected === false && outgoingLinks.every(({ value }) => value === 0);
+  const isIsolated = isConnected === false && getActivePeerSamples(pollResult).every(({ value }) => value === 0);
   return reported.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
 }
 
@@ -342,7 +337,7 @@ function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPol
     id: null,
     name: stripScheme(url),
     url,
-    state: classifyMemberState(probeFailure),
+    state: classifyNodeState(null, probeFailure),
     report: null,
     isLate: false,
     answeredAtMs,
@@ -358,18 +353,6 @@ function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPol
     isConnected: null,
     isMissingPeerTraffic: false,
   };
-}
-
-function classifyMemberState({ type }: ProbeFailure): ObservedNode['state'] {
-  switch (type) {
-    case 'refused':
-    case 'stopped':
-      return 'stopped';
-    case 'silent':
-      return 'silent';
-    default:
-      return 'unreachable';
-  }
 }
 
 function dedupeAlarms(alarms: readonly EtcdAlarm[]): readonly EtcdAlarm[] {

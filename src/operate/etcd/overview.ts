@@ -1,25 +1,19 @@
 // Converts an observation of etcd into the overview that our own clusters use. Fields that etcd lacks are null.
 
-import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
+import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from './availability.ts';
 import { diagnoseEtcd } from './diagnose.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
-import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
+import { type EtcdMember, type EtcdObservation, getLatestMetrics, isMemberRunning } from './observation.ts';
 import type { EtcdRuleContext } from './rule.ts';
-import { computeFsyncHistogram, findMedianRoundTripBucket, getLastTwoReadings } from './rules/performance-rules.ts';
-
-export interface PollHistory {
-  /** How long the current leader has led; null if no change of leader was observed. */
-  readonly leaderForMs: number | null;
-  readonly events: readonly ClusterEvent[];
-}
+import { computeFsyncHistogram, findMedianRoundTripBucket } from './rules/performance-rules.ts';
 
 export function buildEtcdOverview(
   observation: EtcdObservation,
-  pollHistory: PollHistory,
+  { leaderForMs, events }: Pick<ClusterOverview, 'leaderForMs' | 'events'>,
   etcdctl: EtcdRuleContext['etcdctl'],
 ): ClusterOverview {
-  const { atMs, leader, hasLeader, members } = observation;
+  const { atMs, leader, hasLeader, members, running } = observation;
   const writes = classifyEtcdWrites(observation);
   const { quorum, toleratedFailures } = computeAvailability(observation);
   const activeVoters = members.filter(
@@ -29,17 +23,17 @@ export function buildEtcdOverview(
     atMs,
     system: {
       title: formatTitle(observation),
-      answers: members.filter(isMemberRunning).map(({ name, url, reported, pollResult }) => ({
+      answers: running.map(({ name, url, reported, pollResult }) => ({
         name,
         url,
         ...reported,
         errors: pollResult.status?.errors ?? [],
         refusal: pollResult.refusal ?? null,
-        metrics: collectGauges(pollResult.readings.at(-1)?.metrics),
+        metrics: collectGauges(getLatestMetrics(pollResult)),
       })),
     },
     leader: hasLeader && leader !== null && !isDown(leader) ? leader.id : null,
-    leaderForMs: pollHistory.leaderForMs,
+    leaderForMs,
     canWrite: writes === 'accepted',
     writes,
     canElect: activeVoters.length >= quorum,
@@ -49,17 +43,17 @@ export function buildEtcdOverview(
     // Feature levels exist only in our own clusters.
     upgrade: { level: null, levelMax: null, heldBackBy: [] },
     problems: diagnoseEtcd(observation, etcdctl),
-    events: pollHistory.events,
+    events,
     // Left empty: a caller that polls repeatedly derives the history from the commit indexes.
     history: { writesPerSecond: [], commitP99Ms: [] },
   };
 }
 
-function formatTitle({ clusterId, members }: EtcdObservation): string {
+function formatTitle({ clusterId, members, running }: EtcdObservation): string {
   if (members.every(({ id }) => id === null)) return 'Assuming etcd: no answer confirms it.';
   const versions = new Set(members.flatMap(({ reported }) => reported?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
-  const refusal = members.find(isMemberRunning)?.pollResult.refusal;
+  const refusal = running[0]?.pollResult.refusal;
   if (clusterId === null && refusal !== undefined) return `etcd${version}, from its metrics: ${refusal}`;
   return `etcd${version}${clusterId === null ? '' : `, cluster ${clusterId}`}`;
 }
@@ -69,7 +63,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
   const isLeader = reported?.leaderId !== null && reported?.leaderId === id;
   const leaderCommitIndex = leader?.reported?.commitIndex ?? null;
   const commitIndex = reported?.commitIndex ?? null;
-  const [previous, current] = getLastTwoReadings(member.pollResult?.readings ?? []);
+  const [previous, current] = [member.pollResult?.readings.at(-2), member.pollResult?.readings.at(-1)];
   const cpuSeconds = computeCounterIncrease(previous, current, 'process_cpu_seconds_total');
   const fsyncHistogram = isMemberRunning(member) ? computeFsyncHistogram(member) : undefined;
   return {

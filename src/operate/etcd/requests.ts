@@ -28,8 +28,10 @@ export const ETCD_REQUESTS = {
   hash: { method: 'POST', path: '/v3/maintenance/hash', body: '{}', bytesMax: 64 * KIB },
 } as const satisfies Record<string, MemberRequest>;
 
+export type EtcdCredentials = { readonly name: string; readonly password: string };
+
 /** A login appends a log entry, so it is sent only if the user gives credentials, and once per token. */
-export function buildLoginRequest(name: string, password: string): MemberRequest {
+export function buildLoginRequest({ name, password }: EtcdCredentials): MemberRequest {
   const body = JSON.stringify({ name, password });
   return { method: 'POST', path: '/v3/auth/authenticate', body, bytesMax: 64 * KIB, writes: true };
 }

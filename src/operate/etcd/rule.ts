@@ -1,9 +1,10 @@
 import type { Finding } from '../health/finding.ts';
-import type { EtcdMember, EtcdObservation } from './observation.ts';
+import type { ObservedNode } from '../health/observation.ts';
+import type { EtcdMember, EtcdObservation, RunningMember } from './observation.ts';
 
 export interface EtcdRuleContext {
   /** Members that an earlier rule has reported. Later rules skip them, so that one cause is reported once. */
-  readonly explainedMembers: ReadonlySet<EtcdMember>;
+  readonly explained: ReadonlySet<ObservedNode>;
   /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
 }
@@ -12,8 +13,7 @@ export interface EtcdRuleContext {
 export type EtcdRule = (observation: EtcdObservation, context: EtcdRuleContext) => readonly Finding[];
 
 /** Orders the members for a rolling operation: the leader last, because clients notice its pause most. */
-export function listRunningLeaderLast({ members, leader }: EtcdObservation): readonly EtcdMember[] {
-  const running = members.filter(({ reported }) => reported !== null);
+export function listRunningLeaderLast({ running, leader }: EtcdObservation): readonly RunningMember[] {
   return [...running.filter((member) => member !== leader), ...running.filter((member) => member === leader)];
 }
 

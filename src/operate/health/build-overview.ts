@@ -5,7 +5,7 @@ import { diagnose } from './diagnose.ts';
 import { countToleratedFailures } from './fault-tolerance.ts';
 import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
-import { isRunning, type Observation, type ObservedNode } from './observation.ts';
+import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
@@ -21,12 +21,13 @@ export function buildOverview(observation: Observation, context: SuggestionConte
   const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
   const events = mergeNodeEvents(nodes);
+  const writes = classifyWrites(observation);
   return {
     atMs,
     leader: leader?.status.id ?? unresponsiveLeader?.id ?? null,
     leaderForMs: leader?.stats.leaderForMs ?? null,
-    canWrite: classifyWrites(observation) === 'accepted',
-    writes: classifyWrites(observation),
+    canWrite: writes === 'accepted',
+    writes,
     canElect: membershipSource !== null && isMajority(findLargestVoterGroup(observation), membershipSource.members),
     // If a link is slow, the remaining nodes may fail to elect a new leader, so no failure counts as tolerated.
     toleratedFailures:
@@ -52,9 +53,7 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
     return isQuorumKeepingUp(observation) && !mayBeDeposed ? 'accepted' : 'unknown';
   }
   // Only a process on this host can be known to be stopped or paused; any other may just be unreachable.
-  const areAllDown = nodes.every(
-    ({ probeFailure }) => probeFailure?.type === 'stopped' || probeFailure?.type === 'paused',
-  );
+  const areAllDown = nodes.every((node) => hasProbeFailure(node, 'stopped', 'paused'));
   const isUnknown =
     unresponsiveLeader !== null ||
     nodes.some(({ state }) => state === 'incompatible') ||

@@ -67,19 +67,8 @@ function shouldListEvent(event: ServiceEvent, earlierEvents: readonly ServiceEve
 }
 
 function toClusterEventType({ type }: ServiceEvent): ClusterEvent['type'] {
-  switch (type) {
-    case 'started':
-    case 'configuration':
-    case 'slow':
-      return type;
-    case 'role':
-    case 'leader':
-      return 'role';
-    case 'caughtUp':
-    case 'outdated':
-    case 'removed':
-      return 'other';
-  }
+  if (type === 'leader') return 'role';
+  return type === 'caughtUp' || type === 'outdated' || type === 'removed' ? 'other' : type;
 }
 
 /** Returns the message for an event, or undefined if another event already covers it. */

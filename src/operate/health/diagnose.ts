@@ -1,95 +1,60 @@
 import type { HealthRule } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
-import {
-  findCopiedNodes,
-  findExpiringCertificates,
-  findMovedNodes,
-  findNodesOutOfReach,
-  findOtherClusters,
-  findOtherPrograms,
-  findRejectedCertificates,
-  findWrongLeaderAddresses,
-} from './rules/address-and-tls-rules.ts';
-import {
-  findFrequentElections,
-  findIncompatibleNodes,
-  findLostQuorum,
-  findMajorityOutOfReach,
-  findMissingLeader,
-  findMissingNodes,
-  findNodesNotAdded,
-  findPartitionedFollowers,
-  findStuckMembershipChange,
-  findUnresponsiveLeader,
-} from './rules/availability-rules.ts';
-import { findClockSkew, findClocksRejectingCertificates } from './rules/clock-rules.ts';
-import {
-  findDivergedStates,
-  findLostLogs,
-  findOutdatedMajority,
-  findOutdatedNodes,
-} from './rules/data-integrity-rules.ts';
-import { findOtherMachines, findUnnamedMachines } from './rules/machine-rules.ts';
-import { findBrokenLinks, findSlowNetwork } from './rules/network-rules.ts';
-import {
-  findCpuStarvation,
-  findFailingDisks,
-  findFullDisks,
-  findFullState,
-  findLaggingNodes,
-  findLargeWrites,
-  findOverload,
-  findSlowDisks,
-  findWatchOverload,
-} from './rules/performance-rules.ts';
-import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rules.ts';
+import * as addressRules from './rules/address-and-tls-rules.ts';
+import * as availabilityRules from './rules/availability-rules.ts';
+import * as clockRules from './rules/clock-rules.ts';
+import * as dataRules from './rules/data-integrity-rules.ts';
+import * as machineRules from './rules/machine-rules.ts';
+import * as networkRules from './rules/network-rules.ts';
+import * as performanceRules from './rules/performance-rules.ts';
+import * as restartRules from './rules/restart-rules.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
 
 /** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
 const RULES: readonly HealthRule[] = [
-  findIncompatibleNodes,
-  findOtherClusters,
-  findOtherPrograms,
-  findClocksRejectingCertificates,
-  findRejectedCertificates,
-  findMovedNodes,
-  findCopiedNodes,
-  findOtherMachines,
-  findUnresponsiveLeader,
-  findMajorityOutOfReach,
-  findOutdatedMajority,
-  findLostQuorum,
-  findStuckMembershipChange,
-  findOutdatedNodes,
-  findRestartLoopsWhileDown,
-  findMissingNodes,
-  findWrongLeaderAddresses,
-  findPartitionedFollowers,
-  findRestartLoopsWhileUp,
-  findLostLogs,
-  findFullDisks,
-  findFailingDisks,
-  findFullState,
-  findLargeWrites,
-  findSlowDisks,
-  findWatchOverload,
-  findOverload,
-  findCpuStarvation,
-  findSlowNetwork,
-  findLaggingNodes,
-  findBrokenLinks,
-  findMissingLeader,
-  findFrequentElections,
-  findNodesNotAdded,
-  findDivergedStates,
-  findClockSkew,
-  findExpiringCertificates,
-  findNodesOutOfReach,
-  findUnnamedMachines,
+  availabilityRules.findIncompatibleNodes,
+  addressRules.findOtherClusters,
+  addressRules.findOtherPrograms,
+  clockRules.findClocksRejectingCertificates,
+  addressRules.findRejectedCertificates,
+  addressRules.findMovedNodes,
+  addressRules.findCopiedNodes,
+  machineRules.findOtherMachines,
+  availabilityRules.findUnresponsiveLeader,
+  availabilityRules.findMajorityOutOfReach,
+  dataRules.findOutdatedMajority,
+  availabilityRules.findLostQuorum,
+  availabilityRules.findStuckMembershipChange,
+  dataRules.findOutdatedNodes,
+  restartRules.findRestartLoopsWhileDown,
+  availabilityRules.findMissingNodes,
+  addressRules.findWrongLeaderAddresses,
+  availabilityRules.findPartitionedFollowers,
+  restartRules.findRestartLoopsWhileUp,
+  dataRules.findLostLogs,
+  performanceRules.findFullDisks,
+  performanceRules.findFailingDisks,
+  performanceRules.findFullState,
+  performanceRules.findLargeWrites,
+  performanceRules.findSlowDisks,
+  performanceRules.findWatchOverload,
+  performanceRules.findOverload,
+  performanceRules.findCpuStarvation,
+  networkRules.findSlowNetwork,
+  performanceRules.findLaggingNodes,
+  networkRules.findBrokenLinks,
+  availabilityRules.findMissingLeader,
+  availabilityRules.findFrequentElections,
+  availabilityRules.findNodesNotAdded,
+  dataRules.findDivergedStates,
+  clockRules.findClockSkew,
+  addressRules.findExpiringCertificates,
+  addressRules.findNodesOutOfReach,
+  machineRules.findUnnamedMachines,
 ];
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
-  return runRules(RULES, observation.nodes, (rule, explained) => rule(observation, explained), context);
+  return runRules(RULES, (rule, explained) => rule(observation, explained), context);
 }

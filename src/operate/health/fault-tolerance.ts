@@ -5,6 +5,7 @@ import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAcceptedBy } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
+import { hasProbeFailure } from './observation.ts';
 import { isStalling } from './process-load.ts';
 import { listRestartingNodes } from './rules/restart-rules.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
@@ -29,20 +30,10 @@ export function countToleratedFailures(observation: Observation): number {
   return computeFaultTolerance(listPotentialLeaders(observation), getVoterSets(members));
 }
 
-/** Whether the other nodes could elect a leader if the current one failed. */
-export function canReplaceLeader(observation: Observation): boolean {
-  return canSurviveWithout(observation, new Set([observation.leader?.status.id ?? '']));
-}
-
 /** Whether some node could lead if the nodes in `failedIds` failed. */
 export function canSurviveWithout(observation: Observation, failedIds: ReadonlySet<string>): boolean {
   const voterSets = getVoterSets(observation.leader?.status.members ?? []);
   return listPotentialLeaders(observation).some((candidate) => countSpareVotes(candidate, failedIds, voterSets) >= 0);
-}
-
-/** Returns the ids of the voters that follow the leader and are healthy. */
-export function listReliableVoters(observation: Observation): readonly string[] {
-  return listPotentialLeaders(observation).map(({ id }) => id);
 }
 
 /** Whether another node could become leader, counting the current leader's vote. */
@@ -58,7 +49,7 @@ export function canTransferLeadership(observation: Observation): boolean {
  * Lists the voters that could lead. Only a healthy voter that follows the leader qualifies, because only it has all
  * committed entries. A running voter that is cut off from the leader can still vote for one.
  */
-function listPotentialLeaders(observation: Observation): readonly PotentialLeader[] {
+export function listPotentialLeaders(observation: Observation): readonly PotentialLeader[] {
   const { leader, nodes } = observation;
   if (leader === null) return [];
   // A node in a restart loop may be down when it is needed.
@@ -68,15 +59,9 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
     .filter(({ id, part }) => part !== 'learner' && !restartingIds.includes(id))
     .map((member) => {
       const node = nodes.find(({ id }) => id === member.id);
-      return {
-        id: member.id,
-        node,
-        isHealthyFollower:
-          canAcknowledgeWrites(member, node, leader) &&
-          canOpenConnections(node) &&
-          !isNodeStalling(node) &&
-          isDiskResponsive(node),
-      };
+      const isHealthyFollower =
+        canAcknowledgeWrites(member, node, leader) && (node === undefined || isReadyForFailover(node));
+      return { id: member.id, node, isHealthyFollower };
     });
   const canRequestVote = (from: ObservedNode | undefined, to: ObservedNode | undefined): boolean | undefined =>
     from && to && isAcceptedBy(from, to);
@@ -92,17 +77,10 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
     });
 }
 
-function isDiskResponsive(node: ObservedNode | undefined): boolean {
-  return (node?.report?.stats.writingForMs ?? 0) < STUCK_WRITE_MS;
-}
-
-function isNodeStalling(node: ObservedNode | undefined): boolean {
-  return node?.report != null && isStalling(node.report);
-}
-
-/** Whether a node can open new connections, as a failover requires. A rejected certificate prevents that. */
-function canOpenConnections(node: ObservedNode | undefined): boolean {
-  return node === undefined || node.report !== null || node.probeFailure?.type !== 'forbidden';
+/** Whether a node can do its part in a failover in time. A rejected certificate prevents new connections. */
+function isReadyForFailover(node: ObservedNode): boolean {
+  if (node.report === null) return !hasProbeFailure(node, 'forbidden');
+  return !isStalling(node) && node.report.stats.writingForMs < STUCK_WRITE_MS;
 }
 
 /**

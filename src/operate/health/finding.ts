@@ -4,6 +4,7 @@ import type { Denial } from '../../lib/denial.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
+import { hasProbeFailure, NO_RESPONSE_FAILURES } from './observation.ts';
 import type { Problem } from './overview.ts';
 
 /** Finds one kind of problem. `explained` holds the nodes that earlier rules have reported: possible causes. */
@@ -43,38 +44,49 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
     (node) => !paused.includes(node) && !withOwnSuggestions.includes(node) && node.state !== 'starting',
   );
   // Only processes of a local cluster are known to be stopped. Such a cluster may also have remote members.
-  const stopped = others.filter(({ probeFailure }) => probeFailure?.type === 'stopped');
-  const unresolved = others.filter(({ probeFailure }) => probeFailure?.type === 'unresolved');
+  const stopped = others.filter((node) => hasProbeFailure(node, 'stopped'));
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
-  const unresponsive = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
-  const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
-  const notListening = others.filter((node) => ![stopped, unresolved, unresponsive, unreachable].flat().includes(node));
+  const notListening = others.filter((node) => !hasProbeFailure(node, 'stopped', ...NO_RESPONSE_FAILURES));
+  const resume = {
+    localClusterArgs: `cluster resume ${formatNodeArguments(paused)}`,
+    fallbackText: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
+  };
+  const start = {
+    localClusterArgs: `cluster start ${formatNodeArguments(stopped)}`,
+    fallbackText: formatRestartAdvice(stopped),
+  };
   return [
-    ...suggestIfAny(paused, (nodeArguments) => ({
-      localClusterArgs: `cluster resume ${nodeArguments}`,
-      fallbackText: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
-    })),
-    ...suggestIfAny(stopped, (nodeArguments) => ({
-      localClusterArgs: `cluster start ${nodeArguments}`,
-      fallbackText: formatRestartAdvice(stopped),
-    })),
-    ...suggestIfAny(notListening, () => formatRestartAdvice(notListening)),
-    ...suggestIfAny(
-      unresponsive,
-      () =>
-        `Check on the machine of ${formatNodeNames(unresponsive)} whether the process is paused, short of CPU, or waits for its disk.`,
-    ),
-    ...suggestIfAny(unreachable, () => `Check the machine and the network of ${formatNodeNames(unreachable)}.`),
-    ...suggestIfAny(unresolved, () => `Check the address of ${formatNodeNames(unresolved)}.`),
+    ...(paused.length === 0 ? [] : [resume]),
+    ...(stopped.length === 0 ? [] : [start]),
+    ...(notListening.length === 0 ? [] : [formatRestartAdvice(notListening)]),
+    ...suggestForFailure(others, ['silent'], (names) => [
+      `Check on the machine of ${names} whether the process is paused, short of CPU, or waits for its disk.`,
+    ]),
+    ...suggestNetworkChecks(others),
     ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),
   ];
 }
 
-function suggestIfAny(
+export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly string[] {
+  return [
+    ...suggestForFailure(nodes, ['unreachable'], (names) => [`Check the machine and the network of ${names}.`]),
+    ...suggestForFailure(nodes, ['unresolved'], (names) => [`Check the address of ${names}.`]),
+  ];
+}
+
+/** Calls `suggest` with the names of the nodes whose probe failed in one of these ways, if there are any. */
+export function suggestForFailure(
   nodes: readonly ObservedNode[],
-  suggest: (nodeArguments: string) => Suggestion,
-): readonly Suggestion[] {
-  return nodes.length === 0 ? [] : [suggest(nodes.map(({ name }) => quoteShellArg(name)).join(' '))];
+  types: readonly ProbeFailure['type'][],
+  suggest: (names: string) => readonly string[],
+): readonly string[] {
+  const failed = nodes.filter((node) => hasProbeFailure(node, ...types));
+  return failed.length === 0 ? [] : suggest(formatNodeNames(failed));
+}
+
+/** Joins node names for a shell command. */
+export function formatNodeArguments(nodes: readonly ObservedNode[]): string {
+  return nodes.map(({ name }) => quoteShellArg(name)).join(' ');
 }
 
 /** If nothing listens at an address, the process may have exited or may listen elsewhere. */
@@ -123,8 +135,11 @@ export function describeProbeFailure(nodes: readonly ObservedNode[]): string {
   }
 }
 
-/** Joins node names for a sentence: `node1, node2 and node3`. */
 export function formatNodeNames(nodes: readonly ObservedNode[]): string {
-  const names = nodes.map(({ name }) => name);
+  return joinWithAnd(nodes.map(({ name }) => name));
+}
+
+/** Joins names for a sentence: `node1, node2 and node3`. */
+export function joinWithAnd(names: readonly string[]): string {
   return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

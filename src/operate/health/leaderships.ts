@@ -1,11 +1,15 @@
 import type { ClusterOverview } from './overview.ts';
 
-/** A period during which one node was leader. Times are in milliseconds since 1970. */
-export interface Leadership {
-  readonly node: string;
-  readonly term: number;
+/** An interval between two Unix times, in milliseconds. */
+export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
+}
+
+/** A period during which one node was leader. */
+export interface Leadership extends TimeSpan {
+  readonly node: string;
+  readonly term: number;
 }
 
 /**

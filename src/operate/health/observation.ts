@@ -50,6 +50,9 @@ export interface ProbeFailure {
   readonly suggestions?: readonly string[];
 }
 
+/** Failures without any response. The node may be healthy, and the fault on this host's side. */
+export const NO_RESPONSE_FAILURES = ['silent', 'unreachable', 'unresolved'] as const;
+
 /** The result of one member (`from`) requesting the report of another (`to`). */
 export interface PeerProbe {
   readonly from: string;
@@ -89,6 +92,11 @@ export function isRunning(node: ObservedNode): node is NodeWithReport {
   return node.report !== null;
 }
 
+/** Whether the probe of a node from this host failed in one of these ways. */
+export function hasProbeFailure({ probeFailure }: ObservedNode, ...types: readonly ProbeFailure['type'][]): boolean {
+  return probeFailure !== undefined && types.includes(probeFailure.type);
+}
+
 /** The state of all nodes at one point in time. */
 export interface Observation {
   readonly atMs: number;
@@ -109,21 +117,28 @@ export interface Observation {
   readonly duplicateProcesses: readonly DuplicateProcess[];
 }
 
+/** Whether a majority follows a leader, even if that leader does not respond to this host. */
+export function hasKnownLeader({ leader, unresponsiveLeader }: Observation): boolean {
+  return leader !== null || unresponsiveLeader !== null;
+}
+
+/** Leaves out the nodes that were removed, or have not been added yet. */
+export function listMemberNodes({ nodes, membershipSource }: Observation): readonly ObservedNode[] {
+  return nodes.filter((node) => membershipSource?.members.some(({ id }) => id === node.id));
+}
+
 /** A second process that runs with the id of `node`, at another address. */
 export interface DuplicateProcess {
   readonly node: ObservedNode;
   readonly url: string;
 }
 
-export interface ObservationContext {
+export interface ObservationContext
+  extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors'>> {
   /** The nodes in the local cluster's directory, by which unresponsive addresses are identified. */
   readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
   readonly clusterId?: string | undefined;
-  readonly peerProbes?: readonly PeerProbe[];
-  readonly isCutByUser?: boolean;
-  readonly userCuts?: readonly BlockedLink[];
-  readonly lastErrors?: ReadonlyMap<string, string>;
 }
 
 /** Matches unresponsive addresses to members through the configurations that other nodes report. */
@@ -143,10 +158,7 @@ export function buildObservation(
   const relayedReports = new Map(
     peerProbes.flatMap(({ to, response }) => (response.type === 'report' ? [[to, response.report] as const] : [])),
   );
-  const members = [
-    ...directResults.map(({ response }) => response),
-    ...peerProbes.map(({ response }) => response),
-  ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
+  const members = listStatuses([...directResults, ...peerProbes]).flatMap((status) => status.members);
   const nodes = new Map<string, ObservedNode>();
   const duplicateProcesses: DuplicateProcess[] = [];
   for (const { url, response, answeredAtMs, clock, isLate = false } of sortConfiguredAddressFirst(directResults)) {
@@ -163,17 +175,9 @@ export function buildObservation(
       continue;
     }
     const probeFailure = response.type === 'report' ? undefined : response;
-    nodes.set(id ?? url, {
-      id,
-      name,
-      url,
-      report,
-      probeFailure,
-      state: classifyNodeState(report, probeFailure),
-      isLate,
-      answeredAtMs,
-      clock: directReport === null ? undefined : clock,
-    });
+    const state = classifyNodeState(report, probeFailure);
+    const directClock = directReport === null ? undefined : clock;
+    nodes.set(id ?? url, { id, name, url, report, probeFailure, state, isLate, answeredAtMs, clock: directClock });
   }
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
   const statuses = reports.map(({ status }) => status);
@@ -207,10 +211,14 @@ export function buildObservation(
   };
 }
 
+/** Returns the statuses from the probes that succeeded. */
+export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): readonly NodeStatus[] {
+  return probes.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
+}
+
 /** If two processes have the same id, the one at the configured address comes first, and counts as the node. */
 function sortConfiguredAddressFirst(results: readonly ProbeResult[]): readonly ProbeResult[] {
-  const statuses = results.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
-  const members = findNewestConfigStatus(statuses)?.members ?? [];
+  const members = findNewestConfigStatus(listStatuses(results))?.members ?? [];
   const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
     response.type === 'report' &&
     members.some((member) => member.id === response.report.status.id && member.url === url);
@@ -228,12 +236,8 @@ function rejectMisroutedResults(
 ): readonly ProbeResult[] {
   const getConfiguredUrl = (id: string) => members.find((member) => member.id === id)?.url;
   const respondsAtConfiguredAddress = ({ id, pid }: NodeStatus) =>
-    results.some(
-      ({ url, response }) =>
-        url === getConfiguredUrl(id) &&
-        response.type === 'report' &&
-        response.report.status.id === id &&
-        response.report.status.pid === pid,
+    listStatuses(results.filter(({ url }) => url === getConfiguredUrl(id))).some(
+      (status) => status.id === id && status.pid === pid,
     );
   return results.map((each) => {
     const { url, response } = each;
@@ -251,11 +255,10 @@ function rejectMisroutedResults(
  * failed too, because that is more recent than the leader's view of the node. True if its certificate is rejected,
  * because it keeps its existing connections.
  */
-function mayBeOnlyOutOfReach({ id, report, probeFailure }: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
-  if (report !== null || probeFailure === undefined) return false;
-  if (probeFailure.type === 'forbidden') return true;
-  const hasFailedProbe = peerProbes.some(({ to, response }) => to === id && response.type !== 'report');
-  return !hasFailedProbe && ['silent', 'unreachable', 'unresolved'].includes(probeFailure.type);
+function mayBeOnlyOutOfReach(node: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
+  if (isRunning(node)) return false;
+  const hasFailedProbe = peerProbes.some(({ to, response }) => to === node.id && response.type !== 'report');
+  return hasProbeFailure(node, 'forbidden') || (!hasFailedProbe && hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
 }
 
 /** Longer than any delay of a heartbeat from a live leader. */
@@ -276,7 +279,7 @@ function mayStillLead({ state, report }: ObservedNode): boolean {
 
 /** Returns the id of the cluster whose configuration contains the most probed addresses. */
 function inferClusterId(results: readonly ProbeResult[]): string | undefined {
-  const statuses = results.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
+  const statuses = listStatuses(results);
   const countClaimedAddresses = (clusterId: string): number => {
     const members = statuses.filter((status) => status.clusterId === clusterId).flatMap((status) => status.members);
     return results.filter(({ url }) => members.some((member) => member.url === url)).length;
@@ -311,7 +314,10 @@ function rejectOtherCluster(response: ProbeResult['response'], clusterId: string
   };
 }
 
-function classifyNodeState(report: NodeReport | null, probeFailure: ProbeFailure | undefined): NodeOverview['state'] {
+export function classifyNodeState(
+  report: NodeReport | null,
+  probeFailure: ProbeFailure | undefined,
+): NodeOverview['state'] {
   if (report !== null || probeFailure === undefined) return 'running';
   switch (probeFailure.type) {
     case 'refused':

@@ -1,4 +1,5 @@
 import type { Observation, ObservedNode } from './observation.ts';
+import { hasKnownLeader, listMemberNodes } from './observation.ts';
 
 /** A request to member `from` to fetch the report of member `to`, which tests the link between them. */
 export interface PeerProbeRequest {
@@ -12,16 +13,11 @@ export interface PeerProbeRequest {
 const PROBERS_PER_NODE_MAX = 2;
 
 /** Plans probes of the members that this host or the leader cannot reach; without a leader, of all members. */
-export function planPeerProbes({
-  nodes,
-  leader,
-  unresponsiveLeader,
-  membershipSource,
-}: Observation): readonly PeerProbeRequest[] {
-  const members = nodes.filter(({ id }) => membershipSource?.members.some((member) => member.id === id) === true);
+export function planPeerProbes(observation: Observation): readonly PeerProbeRequest[] {
+  const { leader } = observation;
+  const members = listMemberNodes(observation);
   const responding = members.filter(({ probeFailure }) => probeFailure === undefined);
-  // `unresponsiveLeader` is a leader that its followers hear from but whose report is unavailable.
-  if (leader === null && unresponsiveLeader === null)
+  if (!hasKnownLeader(observation))
     return responding.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));
   const isUnheardByLeader = ({ id }: ObservedNode): boolean =>
     leader?.status.members.some((member) => member.id === id && member.isHeard === false) === true;

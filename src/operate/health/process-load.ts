@@ -1,4 +1,5 @@
 import type { NodeReport } from '../../client/protocol/schema.ts';
+import type { ObservedNode } from './observation.ts';
 
 /** Event loop delays at which a process is no longer keeping up with its work. */
 const LOOP_DELAY_P50_MS = 15;
@@ -17,8 +18,8 @@ export function isEventLoopDelayed({ stats }: NodeReport): boolean {
 /** A process that stalls this long is unreliable: its peers would elect a new leader before it resumes. */
 const STALL_MS = 500;
 
-export function isStalling({ stats }: NodeReport): boolean {
-  return (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= STALL_MS;
+export function isStalling({ report }: ObservedNode): boolean {
+  return (report?.stats.latencies.loopDelay.recent.p99Ms ?? 0) >= STALL_MS;
 }
 
 export function isCpuSaturated({ stats }: NodeReport): boolean {

@@ -2,7 +2,7 @@
 
 import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
-import { canSurviveWithout, listReliableVoters } from './fault-tolerance.ts';
+import { canSurviveWithout, listPotentialLeaders } from './fault-tolerance.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 
@@ -25,7 +25,7 @@ export function findStopBlocker(
   const { leader, nodes } = observation;
   if (leader === null) return 'No leader answers, so it is not known which nodes have all data.';
   const observationWithoutLostLogs = markLostLogsAsDown(observation);
-  const reliableIds = listReliableVoters(observationWithoutLostLogs);
+  const reliableIds = listPotentialLeaders(observationWithoutLostLogs).map(({ id }) => id);
   const describeUnavailability = (voterId: string, node: ObservedNode | undefined): string | undefined => {
     if (reserved.includes(voterId)) return 'is reserved to stop';
     if (node?.report == null) return 'does not answer';
@@ -46,10 +46,8 @@ export function findStopBlocker(
   if (canSurviveWithout(observationWithoutLostLogs, unavailableIds)) return undefined;
   const reasonsText = reasonById.size === 0 ? '' : `: ${[...reasonById.values()].join(', ')}`;
   for (const voters of voterSets) {
-    const [remainingCount, quorumSize] = [
-      voters.filter((voter) => !unavailableIds.has(voter.id)).length,
-      getQuorumSize(voters.length),
-    ];
+    const remainingCount = voters.filter((voter) => !unavailableIds.has(voter.id)).length;
+    const quorumSize = getQuorumSize(voters.length);
     if (remainingCount < quorumSize)
       return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasonsText}.`;
   }

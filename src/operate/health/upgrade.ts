@@ -5,19 +5,21 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { getNodeLabel } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
+import { listMemberNodes } from './observation.ts';
 import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.ts';
 
-export function computeUpgradeProgress({ nodes, membershipSource }: Observation): UpgradeProgress {
+export function computeUpgradeProgress(observation: Observation): UpgradeProgress {
+  const { nodes, membershipSource } = observation;
   // A node that has not been added yet does not know the cluster's feature level.
   const statuses = nodes.flatMap(({ report }) => report?.status ?? []).filter(({ members }) => members.length > 0);
   if (statuses.length === 0) return { level: null, levelMax: null, heldBackBy: [] };
   const level = Math.max(...statuses.map((status) => status.level ?? 0));
   const levelMax = Math.max(...statuses.map(getLevelMax));
-  const isMember = ({ id }: ObservedNode) => membershipSource?.members.some((member) => member.id === id) === true;
+  const memberNodes = listMemberNodes(observation);
   const blocksUpgrade = ({ report }: ObservedNode) => report === null || getLevelMax(report.status) < levelMax;
-  const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && blocksUpgrade(node));
+  const heldBackBy = level === levelMax ? [] : memberNodes.filter(blocksUpgrade);
   const missingCommands = listMissingCommands(
-    nodes.filter((node) => isMember(node) && node.report?.status.machine === membershipSource?.machine),
+    memberNodes.filter(({ report }) => report?.status.machine === membershipSource?.machine),
   );
   const progress = { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
   return missingCommands.length === 0 ? progress : { ...progress, missingCommands };
@@ -36,28 +38,22 @@ function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
 
+type UpgradeOverview = Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>;
+
 /** Whether the nodes run different versions of raft or of their machine, or new features are not enabled yet. */
-export function isUpgrading({
-  nodes,
-  upgrade,
-  leader,
-}: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): boolean {
+export function isUpgrading({ nodes, upgrade, leader }: UpgradeOverview): boolean {
   if (upgrade.missingCommands !== undefined) return true;
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
 }
 
 /** Returns lines with each node's version and what the upgrade waits for. The last may be a command to run. */
-export function describeUpgrade(overview: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): readonly string[] {
-  const gaps = overview.upgrade.missingCommands?.map(({ command, nodes }) => `${command} on ${nodes.join(', ')}`);
-  const note = `The members run different versions of their machine. Commands that are missing: ${gaps?.join('; ')}.`;
-  return [...(gaps === undefined ? [] : [note]), ...describeVersions(overview)];
+export function describeUpgrade(overview: UpgradeOverview): readonly string[] {
+  const missing = overview.upgrade.missingCommands?.map(({ command, nodes }) => `${command} on ${nodes.join(', ')}`);
+  const note = `The members run different versions of their machine. Commands that are missing: ${missing?.join('; ')}.`;
+  return [...(missing === undefined ? [] : [note]), ...describeVersions(overview)];
 }
 
-function describeVersions({
-  nodes,
-  upgrade,
-  leader,
-}: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): readonly string[] {
+function describeVersions({ nodes, upgrade, leader }: UpgradeOverview): readonly string[] {
   const { level, levelMax, heldBackBy } = upgrade;
   const namesByVersion = [...groupNamesByVersion(nodes)];
   if (namesByVersion.length === 0) return [];
@@ -75,13 +71,11 @@ function describeVersions({
   if (heldBackBy.length > 0) {
     const notUpgraded = heldBackBy.filter((name) => !unresponsiveNames.includes(name));
     const unknownVersion = heldBackBy.filter((name) => unresponsiveNames.includes(name));
+    const formatCondition = (names: readonly string[], singular: string, plural: string) =>
+      names.length === 0 ? [] : [`${names.join(', ')} ${pluralizeNoun(names.length, singular, plural)}`];
     const conditions = [
-      ...(notUpgraded.length === 0
-        ? []
-        : [`${notUpgraded.join(', ')} ${pluralizeNoun(notUpgraded.length, 'runs', 'run')} the new version`]),
-      ...(unknownVersion.length === 0
-        ? []
-        : [`${unknownVersion.join(', ')} ${pluralizeNoun(unknownVersion.length, 'answers', 'answer')}`]),
+      ...formatCondition(notUpgraded, 'runs the new version', 'run the new version'),
+      ...formatCondition(unknownVersion, 'answers', 'answer'),
     ];
     return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }

@@ -54,20 +54,21 @@ export function hasLostData({ report }: ObservedNode): boolean {
 
 /** Groups the voters by the candidate that reaches them. Returns the first majority, or else the largest group. */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
-  const { membershipSource, nodes } = observation;
-  const voters = nodes.filter((node) => canVote(node) && isVoter(node, membershipSource?.members ?? []));
+  const members = observation.membershipSource?.members ?? [];
+  const isVoter = (node: ObservedNode) => members.some(({ id, part }) => id === node.id && part !== 'learner');
+  const voters = observation.nodes.filter((node) => canVote(node) && isVoter(node));
   const groups = voters.map((candidate) => voters.filter((other) => canRequestVote(candidate, other, observation)));
-  const members = membershipSource?.members ?? [];
   return groups.find((group) => isMajority(group, members)) ?? groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
 }
 
-/** In a joint configuration (§6), `group` must be a majority of both C_old and C_new. */
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
-  return getVoterSets(members).every(
-    (voters) => voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),
-  );
+  return findVoterSetWithoutQuorum(members, ({ id }) => group.some((node) => node.id === id)) === undefined;
 }
 
-function isVoter({ id }: ObservedNode, members: readonly MemberStatus[]): boolean {
-  return members.some((member) => member.id === id && member.part !== 'learner');
+/** A joint configuration (§6) needs a majority of both C_old and C_new. Returns the one in which too few count. */
+export function findVoterSetWithoutQuorum(
+  members: readonly MemberStatus[],
+  isCounted: (voter: MemberStatus) => boolean,
+): readonly MemberStatus[] | undefined {
+  return getVoterSets(members).find((voters) => voters.filter(isCounted).length < getQuorumSize(voters.length));
 }

@@ -1,12 +1,10 @@
 // Decides whether the leader has a quorum of voters that can acknowledge writes.
 
-import { getVoterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
-import { canVote } from './voter-groups.ts';
+import { canVote, findVoterSetWithoutQuorum } from './voter-groups.ts';
 
 /** How long a follower may seem unresponsive just because a leader short of CPU has not read its messages. */
 const CONTACT_GRACE_MS = 2_000;
@@ -76,11 +74,9 @@ function hasQuorumMatching(
   isEligible: (node: ObservedNode | undefined) => boolean,
 ): boolean {
   if (leader === null) return false;
-  return getVoterSets(leader.status.members).every((voters) => {
-    const eligible = voters.filter((member) => {
-      const node = nodes.find(({ id }) => id === member.id);
-      return isEligible(node) && canAcknowledgeWrites(member, node, leader);
-    });
-    return eligible.length >= getQuorumSize(voters.length);
-  });
+  const isCounted = (voter: MemberStatus): boolean => {
+    const node = nodes.find(({ id }) => id === voter.id);
+    return isEligible(node) && canAcknowledgeWrites(voter, node, leader);
+  };
+  return findVoterSetWithoutQuorum(leader.status.members, isCounted) === undefined;
 }

@@ -5,11 +5,12 @@ import {
   describeProbeFailure,
   type Finding,
   formatNodeNames,
-  type Suggestion,
+  suggestForFailure,
+  suggestNetworkChecks,
 } from '../../health/finding.ts';
-import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from '../availability.ts';
+import { classifyEtcdWrites, computeAvailability, isUpButUnreachable } from '../availability.ts';
 import { suggestServerCertificateFix } from '../certificate-problems.ts';
-import { type EtcdMember, type EtcdObservation, isMemberRunning } from '../observation.ts';
+import { type EtcdMember, type EtcdObservation, getActivePeerSamples, isMemberRunning } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 import { hasNoPeerTraffic } from '../traffic.ts';
 
@@ -31,9 +32,8 @@ export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId
 };
 
 /** Reports two parts of one cluster that both commit writes. Only the operator knows which part to keep. */
-export const findSplitBrain: EtcdRule = ({ splitBrainResults, members }) => {
+export const findSplitBrain: EtcdRule = ({ splitBrainResults, running }) => {
   if (splitBrainResults.length === 0) return [];
-  const running = members.filter(isMemberRunning);
   const nodes = running.filter(({ pollResult }) => splitBrainResults.includes(pollResult));
   const others = formatNodeNames(running.filter((member) => !nodes.includes(member)));
   const splitOffNames =
@@ -45,28 +45,25 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, members }) => {
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
     'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
   ];
-  return [{ code: 'other-cluster', nodes, message, suggestions: suggestions }];
+  return [{ code: 'other-cluster', nodes, message, suggestions }];
 };
 
 export const findLostEtcdQuorum: EtcdRule = (observation) => {
-  const { members, alarms } = observation;
+  const { members, running, alarms } = observation;
   const { voterCount, quorum, servingVoters } = computeAvailability(observation);
   const missing = members.filter(
     (member) => !isMemberRunning(member) && !member.isLearner && !isUpButUnreachable(member),
   );
   if (servingVoters.length >= quorum || missing.length === 0) return [];
-  const runningVoters = members.filter((member) => isMemberRunning(member) && !member.isLearner);
+  const runningVoters = running.filter(({ isLearner }) => !isLearner);
   // Enough voters are up to elect a leader.
   if (runningVoters.length + members.filter(isUpButUnreachable).length >= quorum) return [];
   // No member has returned the member list.
   if (runningVoters.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
     const message = `No member answers: ${describeMissingNodes(missing)}.`;
-    const startupSuggestions = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
-      ? [STARTUP_WAIT_SUGGESTION]
-      : [];
     const suggestions = [
       MORE_ENDPOINTS_SUGGESTION,
-      ...startupSuggestions,
+      ...suggestForFailure(missing, ['silent'], () => [STARTUP_WAIT_SUGGESTION]),
       ...suggestMemberRestarts(missing),
       COMPARE_DATA_SUGGESTION,
     ];
@@ -96,21 +93,21 @@ function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
 }
 
 /** During an upgrade from 3.4, a request that only the new version supports crashes the 3.4 members. */
-function suggestUpgradeCrashFix({ members }: EtcdObservation): readonly Suggestion[] {
-  const upgradedMember = members.filter(isMemberRunning).find(({ reported: { version, clusterVersion } }) => {
-    return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
-  });
-  if (upgradedMember === undefined) return [];
-  const { version } = upgradedMember.reported;
-  const text = `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${version}.`;
-  return [text];
+function suggestUpgradeCrashFix({ running }: EtcdObservation): readonly string[] {
+  const newVersion = running
+    .flatMap(({ reported }) => (reported.clusterVersion === '3.4' ? (reported.version ?? []) : []))
+    .find((version) => !version.startsWith('3.4.'));
+  if (newVersion === undefined) return [];
+  return [
+    `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${newVersion}.`,
+  ];
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export const findMissingMembers: EtcdRule = (observation, { explainedMembers }) => {
+export const findMissingMembers: EtcdRule = (observation, { explained }) => {
   const { members, leader } = observation;
   return members
-    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explainedMembers.has(member))
+    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explained.has(member))
     .map((member): Finding => {
       if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeProbeFailure([member]);
@@ -132,62 +129,37 @@ export const findMissingMembers: EtcdRule = (observation, { explainedMembers }) 
 function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding {
   const subject = isLeader ? `the leader ${member.name}` : member.name;
   const message = `This machine gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
-  const text =
+  const suggestion =
     suggestServerCertificateFix(member.probeFailure, member.name) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
-  const suggestions = [text];
-  return { code: 'out-of-reach', nodes: [member], message, suggestions };
+  return { code: 'out-of-reach', nodes: [member], message, suggestions: [suggestion] };
 }
 
 /** Suggests no start command, because this program does not know how etcd is started. */
-function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggestion[] {
-  const suggestionsByFailure: readonly (readonly [EtcdMember[], (memberNames: string) => readonly string[]])[] = [
-    [
-      missing.filter(({ probeFailure }) => probeFailure?.type === 'silent'),
-      (memberNames) => [
-        `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${memberNames}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
-      ],
-    ],
-    [
-      // `stranger`: another member responds at this member's address.
-      missing.filter(({ probeFailure }) => ['refused', 'stranger'].includes(probeFailure?.type ?? '')),
-      (memberNames) => [
-        `Start ${memberNames} again.`,
-        'raft log verify DIR   # with its data directory, if it ends again: finds damage',
-      ],
-    ],
-    [
-      missing.filter(({ probeFailure }) => probeFailure?.type === 'unreachable'),
-      (memberNames) => [`Check the machine and the network of ${memberNames}.`],
-    ],
-    [
-      missing.filter(({ probeFailure }) => probeFailure?.type === 'unresolved'),
-      (memberNames) => [`Check the address of ${memberNames}.`],
-    ],
+function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly string[] {
+  return [
+    ...suggestForFailure(missing, ['silent'], (names) => [
+      `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${names}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
+    ]),
+    // `stranger`: another member responds at this member's address.
+    ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
+      `Start ${names} again.`,
+      'raft log verify DIR   # with its data directory, if it ends again: finds damage',
+    ]),
+    ...suggestNetworkChecks(missing),
+    ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? []),
   ];
-  const certificateFixes = missing.flatMap(
-    ({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? [],
-  );
-  const texts = suggestionsByFailure.flatMap(([members, buildTexts]) =>
-    members.length === 0 ? [] : buildTexts(formatNodeNames(members)),
-  );
-  return [...texts, ...certificateFixes];
 }
 
 /** Reports running voters that do not follow the leader, or whose responses do not reach it. */
-export const findPartitionedMembers: EtcdRule = (observation, { explainedMembers }) => {
-  const { leader, members } = observation;
+export const findPartitionedMembers: EtcdRule = (observation, { explained }) => {
+  const { leader, running } = observation;
   if (leader === null || !isMemberRunning(leader)) return [];
   const { servingVoters } = computeAvailability(observation);
-  const partitioned = members.filter(
-    (member) =>
-      isMemberRunning(member) &&
-      !member.isLearner &&
-      !member.isLate &&
-      !explainedMembers.has(member) &&
-      !servingVoters.includes(member),
+  const partitioned = running.filter(
+    (member) => !member.isLearner && !member.isLate && !explained.has(member) && !servingVoters.includes(member),
   );
-  if (partitioned.length === 0 || isDown(leader)) return [];
+  if (partitioned.length === 0) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
   const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`;
   const isLostToPeers = partitioned.every(({ isConnected }) => isConnected === false);
@@ -195,29 +167,19 @@ export const findPartitionedMembers: EtcdRule = (observation, { explainedMembers
   const message = isLostToPeers
     ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
     : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
-  return [
-    {
-      code: 'partition',
-      nodes: partitioned,
-      message,
-      suggestions: [...suggestTwoWayPeerTest(partitioned[0], leader), diskSuggestion],
-    },
-  ];
+  const suggestions = [...suggestTwoWayPeerTest(partitioned[0], leader), diskSuggestion];
+  return [{ code: 'partition', nodes: partitioned, message, suggestions }];
 };
 
 /** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
-export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
+export const findDisconnectedFollowers: EtcdRule = (observation, { explained, etcdctl }) => {
   const { disconnectedFollowers } = computeAvailability(observation);
   const [first, second] = disconnectedFollowers;
-  if (first === undefined || disconnectedFollowers.some((member) => explainedMembers.has(member))) return [];
+  if (first === undefined || disconnectedFollowers.some((member) => explained.has(member))) return [];
   // A single disconnected follower is probably cut off from a member that an earlier rule has reported.
-  if (second === undefined && [...explainedMembers].some(isMemberRunning)) return [];
+  if (second === undefined && observation.running.some((member) => explained.has(member))) return [];
   const closedMember = findMemberClosedToPeers(observation);
-  if (
-    closedMember !== undefined &&
-    !explainedMembers.has(closedMember) &&
-    !disconnectedFollowers.includes(closedMember)
-  ) {
+  if (closedMember !== undefined && !explained.has(closedMember) && !disconnectedFollowers.includes(closedMember)) {
     const message = `The other members cannot connect to ${closedMember.name} at ${closedMember.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
     const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${closedMember.id} --peer-urls=URL`);
     const suggestions = [
@@ -236,11 +198,8 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
 };
 
 /** Finds a member to which several peers all fail to connect. Its own outgoing connections may still work. */
-function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | undefined {
-  const running = members.filter(isMemberRunning);
-  const links = running.flatMap(
-    ({ pollResult }) => pollResult.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [],
-  );
+function findMemberClosedToPeers({ running }: EtcdObservation): EtcdMember | undefined {
+  const links = running.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   return running.find(({ id, peerUrls }) => {
     const incoming = links.filter(({ labels }) => labels.Remote === id);
     return peerUrls.length > 0 && incoming.length > 1 && incoming.every(({ value }) => value === 0);
@@ -249,8 +208,8 @@ function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | und
 
 /** Reports that a quorum of voters responds but none is leader. */
 export const findMissingEtcdLeader: EtcdRule = (observation) => {
-  const { members, leader, hasLeader } = observation;
-  const runningVoters = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
+  const { running, leader, hasLeader } = observation;
+  const runningVoters = running.filter(({ isLearner }) => !isLearner);
   if (hasLeader || leader !== null || runningVoters.length < computeAvailability(observation).quorum) return [];
   const peerTests = suggestTwoWayPeerTest(runningVoters[0], runningVoters[1]);
   // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
@@ -273,13 +232,13 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
 };
 
 /** Suggests testing the connection in both directions, because it may fail in only one. */
-function suggestTwoWayPeerTest(one: EtcdMember | undefined, other: EtcdMember | undefined): readonly Suggestion[] {
+function suggestTwoWayPeerTest(one: EtcdMember | undefined, other: EtcdMember | undefined): readonly string[] {
   const [forwardTest, logHint] = suggestPeerTest(one, other);
   return [forwardTest, ...suggestPeerTest(other, one).slice(0, 1), logHint].filter((each) => each !== undefined);
 }
 
 /** Returns two suggestions: a `curl` command that tests the connection, and a hint to read the log. */
-function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly Suggestion[] {
+function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly string[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
   // Without these flags (certificate, HTTP/1.1), even a healthy peer would close the connection.

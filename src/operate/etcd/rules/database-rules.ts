@@ -1,10 +1,11 @@
 // Health rules for etcd's backend database: the space quota, fragmentation, and data that differs between members.
 
-import { type Finding, formatNodeNames } from '../../health/finding.ts';
+import { formatNodeNames } from '../../health/finding.ts';
 import { getGauge } from '../metrics.ts';
 import {
   type EtcdMember,
   type EtcdObservation,
+  getLatestMetrics,
   isAtQuota,
   isMemberRunning,
   type RunningMember,
@@ -19,15 +20,12 @@ const DEFRAG_BYTES_MIN = 100e6;
 
 /** Reports a `NOSPACE` alarm. One member that runs out of space stops writes on all members. */
 export const findFullDatabases: EtcdRule = (observation, context) => {
-  const alarms = observation.alarms.filter(({ type }) => type === 'NOSPACE');
-  if (alarms.length === 0) return [];
+  const alarmedMembers = findAlarmedMembers(observation, 'NOSPACE');
+  if (alarmedMembers === undefined) return [];
   const disarmSuggestion = context.etcdctl(pickCommandTarget(observation), 'alarm disarm');
-  const alarmedMembers = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
-  const stillFullMembers = observation.members
-    .filter(isMemberRunning)
-    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
+  const isAnyStillFull = observation.running.some((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
   const isSizeKnown = alarmedMembers.filter(isMemberRunning).some((member) => getQuotaUsageRatio(member) > 0);
-  if (stillFullMembers.length === 0 && isSizeKnown) {
+  if (!isAnyStillFull && isSizeKnown) {
     const message = `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
@@ -46,14 +44,19 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions }];
 };
 
+/** Returns the members that have raised an alarm of this type. Undefined if no such alarm is active. */
+function findAlarmedMembers({ alarms, members }: EtcdObservation, type: string): readonly EtcdMember[] | undefined {
+  const memberIds = alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId);
+  return memberIds.length === 0 ? undefined : members.filter(({ id }) => memberIds.includes(id));
+}
+
 const LARGER_QUOTA_SUGGESTION =
   'If the keys themselves need that much, start all members with a larger --quota-backend-bytes.';
 
 /** Reports databases that are at or near their quota while no alarm is active. */
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
-  const nearlyFull = observation.members
-    .filter(isMemberRunning)
-    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explainedMembers.has(member))
+  const nearlyFull = observation.running
+    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explained.has(member))
     .toSorted((a, b) => getQuotaUsageRatio(b) - getQuotaUsageRatio(a));
   const [fullest] = nearlyFull;
   if (fullest === undefined || observation.alarms.length > 0) return [];
@@ -63,14 +66,8 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const message = isAtQuota(fullest)
     ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
     : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
-  return [
-    {
-      code: isAtQuota(fullest) ? 'state-full' : 'quota-near',
-      nodes: nearlyFull,
-      message,
-      suggestions: [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION],
-    },
-  ];
+  const suggestions = [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION];
+  return [{ code: isAtQuota(fullest) ? 'state-full' : 'quota-near', nodes: nearlyFull, message, suggestions }];
 };
 
 /** Suggests compacting old revisions, then defragmenting to release their space. A full etcd does neither by itself. */
@@ -78,72 +75,60 @@ function suggestCompactAndDefrag(
   observation: EtcdObservation,
   fullMembers: readonly EtcdMember[],
   { etcdctl }: EtcdRuleContext,
-): Finding['suggestions'] {
+): readonly string[] {
   const members = listRunningLeaderLast(observation);
-  const running = members.filter(isMemberRunning);
-  const revision = Math.max(0, ...running.map(({ reported }) => reported.revision ?? 0));
-  const compactedRevision = Math.max(
-    0,
-    ...running.map(
-      ({ pollResult }) => getGauge(pollResult.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
-    ),
+  const revision = Math.max(0, ...members.map(({ reported }) => reported.revision ?? 0));
+  const compactedRevisions = members.map(
+    ({ pollResult }) => getGauge(getLatestMetrics(pollResult), 'etcd_debugging_mvcc_compact_revision') ?? 0,
   );
-  const isCompacted = revision <= compactedRevision;
+  const isCompacted = revision <= Math.max(0, ...compactedRevisions);
   // Send the compaction to a full member: only the member that receives it waits for it to finish.
   const [firstFullMember] = fullMembers.filter(isMemberRunning);
   const compactCommand = etcdctl(
     firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
     `compact --physical ${revision}`,
   );
-  return [...(isCompacted || revision === 0 ? [] : [compactCommand]), etcdctl(members, 'defrag')];
+  return [...(isCompacted ? [] : [compactCommand]), etcdctl(members, 'defrag')];
 }
 
 /** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
-export const findFragmentedDatabases: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
-  const members = listRunningLeaderLast(observation).filter(isMemberRunning);
-  const fragmented = members.filter((member) => {
-    const { dbBytesInUse } = member.reported;
-    const reclaimableBytes = getReclaimableBytes(member);
-    return (
-      reclaimableBytes >= DEFRAG_BYTES_MIN &&
-      // At least half of the file must be free. False if the size in use is unknown.
-      reclaimableBytes >= (dbBytesInUse ?? reclaimableBytes + 1) &&
-      !explainedMembers.has(member)
-    );
-  });
+export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
+  const isFragmented = (member: RunningMember) =>
+    // At least half of the file must be free.
+    getReclaimableBytes(member) >= Math.max(DEFRAG_BYTES_MIN, member.reported.dbBytesInUse ?? 0) &&
+    !explained.has(member);
+  const fragmented = listRunningLeaderLast(observation).filter(isFragmented);
   const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (mostFragmented === undefined) return [];
   const upTo = fragmented.length === 1 ? '' : 'up to ';
-  const message = `${formatNodeNames(observation.members.filter((member) => fragmented.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
-  const text = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
-  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [text] }];
+  const message = `${formatNodeNames(observation.running.filter(isFragmented))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
+  const suggestion = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
+  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [suggestion] }];
 };
 
 /** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
 export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
-  const alarms = observation.alarms.filter(({ type }) => type === 'CORRUPT');
-  if (alarms.length === 0) return [];
+  const alarmed = findAlarmedMembers(observation, 'CORRUPT');
+  if (alarmed === undefined) return [];
   const members = listRunningLeaderLast(observation);
-  const outliers = findHashOutliers(observation.members.filter(isMemberRunning));
-  const alarmed = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
+  const outliers = findHashOutliers(observation.running);
   const diverged = outliers.length > 0 ? outliers : alarmed;
   const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
   const healthy = members.filter((each) => !diverged.includes(each));
   const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`;
-  if (diverged.length !== 1) {
-    const message = 'Reads and writes are refused: the data of the members differs.';
-    const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
-    return [
-      { code: 'states-differ', nodes: diverged, message, suggestions: [compareSuggestion, text, disarmSuggestion] },
-    ];
-  }
   const [member] = diverged;
-  const message = `Reads and writes are refused: the data of ${member?.name} differs from that of the others.`;
+  if (member === undefined || diverged.length > 1) {
+    const message = 'Reads and writes are refused: the data of the members differs.';
+    const advice = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
+    const suggestions = [compareSuggestion, advice, disarmSuggestion];
+    return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
+  }
+  const message = `Reads and writes are refused: the data of ${member.name} differs from that of the others.`;
   const suggestions = [
     compareSuggestion,
-    etcdctl(healthy.slice(-1), `member remove ${member?.id}`),
-    `Stop etcd on the machine of ${member?.name}, and move its data directory away.`,
-    etcdctl(healthy.slice(-1), `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`),
+    etcdctl(healthy.slice(-1), `member remove ${member.id}`),
+    `Stop etcd on the machine of ${member.name}, and move its data directory away.`,
+    etcdctl(healthy.slice(-1), `member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`),
     'Start it with the settings that this prints.',
     disarmSuggestion,
   ];
@@ -172,6 +157,7 @@ function getQuotaUsageRatio({ reported: { dbBytes, quotaBytes } }: RunningMember
   return dbBytes === null || !quotaBytes ? 0 : dbBytes / quotaBytes;
 }
 
+/** Returns 0 if the size in use is unknown. */
 function getReclaimableBytes({ reported: { dbBytes, dbBytesInUse } }: RunningMember): number {
   return (dbBytes ?? 0) - (dbBytesInUse ?? dbBytes ?? 0);
 }

@@ -3,14 +3,8 @@
 
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
-import {
-  computeCounterIncrease,
-  computeHistogram,
-  type DurationHistogram,
-  getGauge,
-  type MetricsReading,
-} from '../metrics.ts';
-import { type EtcdMember, type EtcdObservation, isMemberRunning, type RunningMember } from '../observation.ts';
+import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGauge } from '../metrics.ts';
+import type { EtcdMember, EtcdObservation, RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
 /** Median fsync time that risks elections and timeouts. Our nodes use 40 ms, but etcd has no such bucket. */
@@ -28,23 +22,13 @@ const LAG_WARNING_ENTRIES = 1_000;
 /** The lag at which a learner can still be promoted. In a busy cluster it never has the latest writes. */
 const LEARNER_LAG_ENTRIES_MAX = 100;
 
-/** Returns the durations of a member's WAL fsyncs between its last two readings. */
-export function computeFsyncHistogram({ pollResult }: RunningMember): DurationHistogram {
-  const [previous, current] = getLastTwoReadings(pollResult.readings);
-  const emptyHistogram = { count: 0, findQuantileBucket: () => undefined };
-  return previous === undefined
-    ? emptyHistogram
-    : computeHistogram(previous, current, { name: 'etcd_disk_wal_fsync_duration_seconds' });
+/** Returns the durations of a member's WAL fsyncs between its last two readings. Empty with fewer readings. */
+export function computeFsyncHistogram({ pollResult: { readings } }: RunningMember): DurationHistogram {
+  const [previous, current] = readings.length < 2 ? [] : readings.slice(-2);
+  return computeHistogram(previous, current, { name: 'etcd_disk_wal_fsync_duration_seconds' });
 }
 
-export function getLastTwoReadings(
-  readings: readonly MetricsReading[],
-): readonly [MetricsReading | undefined, MetricsReading | undefined] {
-  return [readings.at(-2), readings.at(-1)];
-}
-
-export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) => {
-  const running = members.filter(isMemberRunning);
+export const findSlowEtcdDisks: EtcdRule = ({ running, leader }, { etcdctl }) => {
   const findSlowBucket = (member: RunningMember) => {
     const histogram = computeFsyncHistogram(member);
     const medianBucket = histogram.count < FSYNC_SAMPLES_MIN ? undefined : histogram.findQuantileBucket(0.5);
@@ -87,10 +71,10 @@ export function findMedianRoundTripBucket(
 }
 
 /** Reports slow links to the leader. Both directions must be slow, because a process pause inflates only one. */
-export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMembers }) => {
+export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { explained }) => {
   if (leader === null) return [];
-  return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
-    if (member === leader || explainedMembers.has(member) || explainedMembers.has(leader)) return [];
+  return running.flatMap((member): readonly Finding[] => {
+    if (member === leader || explained.has(member) || explained.has(leader)) return [];
     const buckets = [findMedianRoundTripBucket(leader, member), findMedianRoundTripBucket(member, leader)];
     const minRoundTripMs = Math.min(...buckets.map((bucket) => bucket?.[0] ?? 0));
     if (minRoundTripMs < SLOW_LINK_MS) return [];
@@ -101,28 +85,24 @@ export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMe
   });
 };
 
-export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMembers }) => {
+export const findLaggingMembers: EtcdRule = ({ running, leader }, { explained }) => {
   const leaderCommitIndex = leader?.reported?.commitIndex ?? 0;
-  return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
+  return running.flatMap((member): readonly Finding[] => {
     const missingEntries = leaderCommitIndex - (member.reported.commitIndex ?? leaderCommitIndex);
-    if (missingEntries < LAG_WARNING_ENTRIES || explainedMembers.has(member)) return [];
+    if (missingEntries < LAG_WARNING_ENTRIES || explained.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
     const suggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
     return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
 
-export const findPromotableLearners: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
-  const { members, leader } = observation;
+export const findPromotableLearners: EtcdRule = (observation, { explained, etcdctl }) => {
+  const { running, leader } = observation;
   const leaderCommitIndex = leader?.reported?.commitIndex;
   if (typeof leaderCommitIndex !== 'number') return [];
-  return members
-    .filter(isMemberRunning)
-    .filter(
-      ({ isLearner, reported }) =>
-        isLearner && leaderCommitIndex - (reported.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
-    )
-    .filter((member) => !explainedMembers.has(member))
+  return running
+    .filter((member) => member.isLearner && !explained.has(member))
+    .filter(({ reported }) => leaderCommitIndex - (reported.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX)
     .map((member) => ({
       code: 'learner-ready',
       nodes: [member],
@@ -136,19 +116,18 @@ const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 /** Readings that span this long count as a full minute, because they are five seconds apart. */
 const FULL_WINDOW_MS = 55_000;
 
-export const findFrequentEtcdElections: EtcdRule = (observation, { explainedMembers }) => {
+export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) => {
   const changes = countLeaderChanges(observation);
   const message =
     changes < FREQUENT_ELECTIONS_PER_MINUTE
       ? describeElectionsSinceStart(observation)
       : `The leader changed ${changes} times in the last minute.`;
   if (message === undefined) return [];
-  const alreadyReportedMembers = [...explainedMembers];
-  const text =
-    alreadyReportedMembers.length > 0
+  const suggestion =
+    explained.size > 0
       ? `First solve the other problems: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
-  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [text] }];
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 };
 
 /**
@@ -156,8 +135,8 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explainedMemb
  * a full minute has been observed. Returns undefined after that, or below one change per minute. Uses the lowest
  * count, because a member also counts reconnecting to the same leader.
  */
-function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string | undefined {
-  const memberCounts = members.filter(isMemberRunning).map(({ name, reported, pollResult: { readings } }) => {
+function describeElectionsSinceStart({ running, atMs }: EtcdObservation): string | undefined {
+  const memberCounts = running.map(({ name, reported, pollResult: { readings } }) => {
     const getValue = (metric: string) => getGauge(readings.at(-1)?.metrics, metric) ?? 0;
     const leaderChangesSeen = getValue('etcd_server_leader_changes_seen_total');
     return {
@@ -176,8 +155,8 @@ function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string
 }
 
 /** Counts new leaders in the last minute. The term is only an upper bound: failed elections raise it too. */
-function countLeaderChanges({ members }: EtcdObservation): number {
-  const changesPerMember = members.filter(isMemberRunning).map(({ pollResult: { readings } }) => {
+function countLeaderChanges({ running }: EtcdObservation): number {
+  const changesPerMember = running.map(({ pollResult: { readings } }) => {
     const [first, last] = [readings[0], readings.at(-1)];
     const leaderChangesSeen = computeCounterIncrease(first, last, 'etcd_server_leader_changes_seen_total') ?? 0;
     return Math.min(leaderChangesSeen, (last?.term ?? 0) - (first?.term ?? last?.term ?? 0));
@@ -185,31 +164,21 @@ function countLeaderChanges({ members }: EtcdObservation): number {
   return Math.max(0, ...changesPerMember);
 }
 
-export const findMixedVersions: EtcdRule = ({ members }) => {
-  const running = members.filter(isMemberRunning).filter(({ reported }) => reported.version !== null);
-  const versions = [...new Set(running.map(({ reported }) => reported.version ?? ''))].sort(compareVersions);
+export const findMixedVersions: EtcdRule = ({ running }) => {
+  const versions = [...new Set(running.flatMap(({ reported }) => reported.version ?? []))];
+  versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const [oldest = '', newest = ''] = [versions[0], versions.at(-1)];
   if (versions.length < 2) return [];
   const versionTexts = versions.map((version) => {
     const withVersion = running.filter(({ reported }) => reported.version === version);
     return `${formatNodeNames(withVersion)} ${version}`;
   });
-  const notUpgraded = running.filter(({ reported }) => reported.version !== newest);
+  const notUpgraded = running.filter(({ reported }) => reported.version !== null && reported.version !== newest);
   const canCrashOldMembers = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
   const suggestions = [
     `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.`,
     ...(canCrashOldMembers ? ['Until then, do not run etcdctl auth status: it can end the members of 3.4.'] : []),
   ];
-  return [
-    {
-      code: 'versions-differ',
-      nodes: notUpgraded,
-      message: `The members run different versions: ${versionTexts.join('; ')}.`,
-      suggestions,
-    },
-  ];
+  const message = `The members run different versions: ${versionTexts.join('; ')}.`;
+  return [{ code: 'versions-differ', nodes: notUpgraded, message, suggestions }];
 };
-
-function compareVersions(a: string, b: string): number {
-  return a.localeCompare(b, 'en', { numeric: true });
-}

@@ -9,41 +9,41 @@ import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
-import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
 export function findOtherClusters({ nodes, leader }: Observation): readonly Finding[] {
-  const [first, ...others] = nodes.filter(({ probeFailure }) => probeFailure?.type === 'foreign');
+  const foreignNodes = nodes.filter((node) => hasProbeFailure(node, 'foreign'));
+  const [first] = foreignNodes;
   if (first === undefined) return [];
-  const respondingNodes = nodes.filter(({ report }) => report !== null);
+  const respondingNodes = nodes.filter(isRunning);
   if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
-    return [{ code: 'other-cluster', nodes: [first, ...others], message, suggestions: ['raft cluster status'] }];
+    return [{ code: 'other-cluster', nodes: foreignNodes, message, suggestions: ['raft cluster status'] }];
   }
   // If no node has ever committed an entry, they probably never formed a cluster.
-  const haveNeverCommitted = [first, ...others].every(({ probeFailure }) => probeFailure?.isResponderNew === true);
-  if (
-    leader === null &&
-    haveNeverCommitted &&
-    respondingNodes.every(({ report }) => report?.status.commitIndex === 0)
-  ) {
-    const message = `${formatNodeNames([...respondingNodes, first, ...others])} were started with different --peers, so they do not form a cluster.`;
+  const haveNeverCommitted =
+    foreignNodes.every(({ probeFailure }) => probeFailure?.isResponderNew === true) &&
+    respondingNodes.every(({ report }) => report.status.commitIndex === 0);
+  if (leader === null && haveNeverCommitted) {
+    const message = `${formatNodeNames([...respondingNodes, ...foreignNodes])} were started with different --peers, so they do not form a cluster.`;
     const advice = 'Start all nodes with the same --peers, and with new data directories.';
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
   // If the responder has another node id, `findOtherPrograms` reports it instead.
-  const otherClusterNodes = [first, ...others].filter(({ id, probeFailure }) => probeFailure?.responderId === id);
+  const otherClusterNodes = foreignNodes.filter(({ id, probeFailure }) => probeFailure?.responderId === id);
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
-  const advice: readonly Suggestion[] = [
+  const leaderNode = respondingNodes.find(({ report }) => report === leader);
+  const suggestions = [
     `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
     // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
-    ...(leader === null
+    ...(leaderNode === undefined
       ? RESTORE_ONCE_SUGGESTIONS
-      : otherClusterNodes.map((node) => suggestRejoin(node, getLeaderUrl(nodes, leader)))),
+      : otherClusterNodes.map((node) => suggestRejoin(node, leaderNode.url))),
   ];
-  return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions: advice }];
+  return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions }];
 }
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
@@ -58,10 +58,6 @@ function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   };
 }
 
-function getLeaderUrl(nodes: readonly ObservedNode[], leader: NodeReport): string {
-  return nodes.find(({ report }) => report === leader)?.url ?? 'URL';
-}
-
 /**
  * Reports members that run at an address other than the configured one. With a leader, the fix is a configuration
  * change. Without one, a moved node looks like a copy of a partitioned node, so it gets votes only after an operator
@@ -73,12 +69,8 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
   const moved = nodes.filter((node) => {
     const configuredUrl = getConfiguredUrl(node);
     const hasFailedProbe = peerProbes.some(({ to, response }) => to === node.id && response.type !== 'report');
-    return (
-      configuredUrl != null &&
-      areCertainlyDifferent(configuredUrl, node.url) &&
-      node.probeFailure === undefined &&
-      hasFailedProbe
-    );
+    if (configuredUrl == null || node.probeFailure !== undefined) return false;
+    return hasFailedProbe && areCertainlyDifferent(configuredUrl, node.url);
   });
   // Each moved node needs the new addresses of all moved nodes.
   const movedFlagValue = moved.map(({ id, url }) => `${id}=${url}`).join();
@@ -116,14 +108,10 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
 
 /** Reports nodes whose address is taken by another program or node. */
 export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  return nodes
-    .filter(
-      (node) =>
-        !explained.has(node) &&
-        // If there is a report, other members reach the node and have relayed it.
-        node.report === null &&
-        (node.probeFailure?.type === 'stranger' || node.probeFailure?.type === 'foreign'),
-    )
+  // If there is a report, other members reach the node and have relayed it.
+  const displaced = nodes.filter((node) => !isRunning(node) && hasProbeFailure(node, 'stranger', 'foreign'));
+  return displaced
+    .filter((node) => !explained.has(node))
     .map((node) => ({
       code: 'other-program',
       nodes: [node],
@@ -154,15 +142,10 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
   const findLeaderAddress = ({ status }: NodeReport): string | null | undefined =>
     status.members.find(({ id }) => id === leader.status.id)?.url;
   const [leaderUrl, leaderName] = [findLeaderAddress(leader), nodes.find(({ report }) => report === leader)?.name];
-  return nodes.flatMap((node): readonly Finding[] => {
-    const assumedLeaderUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
-    if (
-      assumedLeaderUrl == null ||
-      leaderUrl == null ||
-      assumedLeaderUrl === leaderUrl ||
-      !isCutOffFromLeader(node, leader)
-    )
-      return [];
+  if (leaderUrl == null) return [];
+  return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
+    const assumedLeaderUrl = findLeaderAddress(node.report);
+    if (assumedLeaderUrl == null || assumedLeaderUrl === leaderUrl || !isCutOffFromLeader(node, leader)) return [];
     const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${assumedLeaderUrl} for the leader, not ${leaderUrl}.`;
     const suggestion = {
       localClusterArgs: `node rejoin ${node.name}`,
@@ -190,12 +173,8 @@ export function findRejectedCertificates(
         rejectingNodes.length > 1 || rejectingNodes.some(({ report }) => report !== null && report === leader);
       const others = nodes.filter((other) => other !== node && other.report !== null);
       const isRejectedByAll = isConfirmed && rejectingNodes.length >= others.length;
-      const rejectedBy =
-        rejectingNodes.length === 0
-          ? 'this machine'
-          : isRejectedByAll
-            ? 'the other nodes'
-            : formatNodeNames(rejectingNodes);
+      const rejectingNames = isRejectedByAll ? 'the other nodes' : formatNodeNames(rejectingNodes);
+      const rejectedBy = rejectingNodes.length === 0 ? 'this machine' : rejectingNames;
       const failure = rejections[0]?.response ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === unresponsiveLeader ? ', the leader,' : ''}`;
@@ -228,13 +207,9 @@ function suggestCertificateFix(
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
 export function findNodesOutOfReach({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   // Skip stopped and paused nodes: their relayed report may be from just before they stopped.
-  const outOfReach = nodes.filter(
-    (node) =>
-      !explained.has(node) &&
-      node.report !== null &&
-      node.probeFailure !== undefined &&
-      !['stopped', 'paused'].includes(node.probeFailure.type),
-  );
+  const outOfReach = nodes
+    .filter((node) => isRunning(node) && node.probeFailure !== undefined)
+    .filter((node) => !explained.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
   if (outOfReach.length === 0) return [];
   const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
   const message = `This machine gets no response from ${reasons.join(', ')}, but the other nodes do.`;
@@ -256,14 +231,8 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
     authorityArgs: 'tls renew',
     fallbackText: 'raft tls renew   # then copy the new files over the old ones on each machine',
   };
-  return [
-    {
-      code: 'certificate-expires',
-      nodes: affected,
-      message: `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`,
-      suggestions: [suggestion],
-    },
-  ];
+  const message = `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`;
+  return [{ code: 'certificate-expires', nodes: affected, message, suggestions: [suggestion] }];
 }
 
 function describeExpiry(remainingMs: readonly number[]): string {

@@ -3,8 +3,7 @@
 // earlier rule has reported. `unresponsiveLeader` is a leader that a majority hears from but whose report is
 // unavailable.
 
-import { getVoterSets } from '../../../client/protocol/leadership.ts';
-import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
+import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import {
@@ -18,14 +17,16 @@ import {
 } from '../finding.ts';
 import { canReach, hasRunLongEnough } from '../links.ts';
 import {
+  hasKnownLeader,
+  hasProbeFailure,
   isRunning,
-  type NodeWithReport,
+  listMemberNodes,
+  NO_RESPONSE_FAILURES,
   type Observation,
   type ObservedNode,
-  type ProbeFailure,
 } from '../observation.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
-import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
+import { canVote, findLargestVoterGroup, findVoterSetWithoutQuorum, isMajority } from '../voter-groups.ts';
 import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './data-integrity-rules.ts';
 
@@ -49,9 +50,6 @@ const REPAIR_SUGGESTION: Suggestion = {
 const OTHER_HOST_SUGGESTION = 'Run this command on another machine: the network of this one may be down or slow.';
 
 export const HEAL_SUGGESTION: Suggestion = { localClusterArgs: 'cluster heal', fallbackText: 'raft cluster heal' };
-
-/** Probe failures that do not prove that a node is down: it may be running and serving others. */
-const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
 
 /** A new node that asks to join becomes a member within this time after it starts. */
 const JOIN_GRACE_MS = 10_000;
@@ -77,8 +75,8 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
 
 /** Reports that too few voters are running and connected to form a quorum. */
 export function findLostQuorum(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const { leader, unresponsiveLeader, membershipSource, nodes, isCutByUser } = observation;
-  if (leader !== null || unresponsiveLeader !== null || nodes.some(({ state }) => state === 'incompatible')) return [];
+  const { membershipSource, nodes, isCutByUser } = observation;
+  if (hasKnownLeader(observation) || nodes.some(({ state }) => state === 'incompatible')) return [];
   const nodesWithoutReport = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
   if (membershipSource === null) {
@@ -86,16 +84,16 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
     // A node that has not been added yet responds, but does not know the members.
     const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
     const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport)}.`;
-    const suggestions = [
-      ...(nodesWithoutReport.every(mayBeOutOfReach) ? [OTHER_HOST_SUGGESTION] : []),
-      ...suggestRestarts(nodesWithoutReport),
-    ];
+    const mayBeCutOff = nodesWithoutReport.every((node) => hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
+    const suggestions = [...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []), ...suggestRestarts(nodesWithoutReport)];
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
   const largestGroup = findLargestVoterGroup(observation);
-  if (isMajority(largestGroup, membershipSource.members) || listUnreachableMajority(observation).length > 0) return [];
+  const voters = findVoterSetWithoutQuorum(membershipSource.members, ({ id }) =>
+    largestGroup.some((node) => node.id === id),
+  );
+  if (voters === undefined || listUnreachableMajority(observation).length > 0) return [];
   if (findOutdatedMajority(observation).length > 0) return [];
-  const voters = findVoterSetWithoutQuorum(membershipSource.members, largestGroup);
   const voterNodes = nodes.filter((node) => voters.some(({ id }) => id === node.id));
   const absentVoters = voterNodes.filter((node) => nodesWithoutReport.includes(node));
   const outdated = voterNodes.filter((node) => node.report !== null && !canVote(node));
@@ -106,21 +104,18 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
   const [blockedSenders, blockedTargets] = isOneWay ? [largestGroup, partitioned] : [partitioned, largestGroup];
   // If the partitioned nodes are numerous enough for a quorum, they must also be cut off from each other.
   const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
-  const partitionText =
+  const groupsText =
     largestGroup.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${largestGroup.length}`;
+  const partitionText = isSplitIntoManyGroups
+    ? `${formatNodeNames([...largestGroup, ...partitioned])} ${groupsText}`
+    : `${formatNodeNames(blockedSenders)} cannot reach ${formatNodeNames(blockedTargets)}`;
   // An earlier rule, such as the one for moved nodes, may have reported all of these voters.
   const areAllExplained = [...absentVoters, ...partitioned].every((node) => explained.has(node));
   if (areAllExplained && outdated.length === 0) return [];
   const reasons = [
     ...(absentVoters.length === 0 ? [] : [describeMissingNodes(absentVoters)]),
     ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} lost data and cannot vote`]),
-    ...(partitioned.length === 0
-      ? []
-      : [
-          isSplitIntoManyGroups
-            ? `${formatNodeNames([...largestGroup, ...partitioned])} ${partitionText}`
-            : `${formatNodeNames(blockedSenders)} cannot reach ${formatNodeNames(blockedTargets)}`,
-        ]),
+    ...(partitioned.length === 0 ? [] : [partitionText]),
   ];
   const message = `Writes are not possible: ${reasons.join(', ')}, and ${getQuorumSize(voters.length)} of ${voters.length} voters are needed.`;
   const isOnlyPartitioned = absentVoters.length === 0 && outdated.length === 0;
@@ -132,32 +127,12 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
     ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(blockedSenders, blockedTargets)] : []),
     ...(isOnlyPartitioned || needsRepair ? [] : [RECOVER_IF_LOST_SUGGESTION]),
   ];
-  return [
-    {
-      code: isOnlyPartitioned ? 'partition' : 'no-quorum',
-      nodes: [...absentVoters, ...outdated, ...partitioned],
-      message,
-      suggestions,
-    },
-  ];
-}
-
-function mayBeOutOfReach({ probeFailure }: ObservedNode): boolean {
-  return ['unreachable', 'unresolved', 'silent'].includes(probeFailure?.type ?? '');
-}
-
-/** Returns the voter set (C_old or C_new) in which `group` has no majority, or an empty list. */
-function findVoterSetWithoutQuorum(
-  members: readonly MemberStatus[],
-  group: readonly ObservedNode[],
-): readonly MemberStatus[] {
-  const lacksQuorum = (voters: readonly MemberStatus[]): boolean =>
-    voters.filter(({ id }) => group.some((node) => node.id === id)).length < getQuorumSize(voters.length);
-  return getVoterSets(members).find(lacksQuorum) ?? [];
+  const affected = [...absentVoters, ...outdated, ...partitioned];
+  return [{ code: isOnlyPartitioned ? 'partition' : 'no-quorum', nodes: affected, message, suggestions }];
 }
 
 /** Suggests a command that tests the connection from the first node of one list to the first node of the other. */
-export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): Suggestion {
+export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): string {
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
@@ -176,22 +151,15 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
 export function findMissingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const { leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const formerLeaderId = findFormerLeaderId(observation);
-  const mayHaveLeader =
-    leader !== null || unresponsiveLeader !== null || listUnreachableMajority(observation).length > 0;
-  const missing = nodes.filter(
-    (node) =>
-      node.report === null &&
-      !explained.has(node) &&
-      isMember(node, membershipSource?.members ?? []) &&
-      !isHeardByLeader(node, leader),
+  const mayHaveLeader = hasKnownLeader(observation) || listUnreachableMajority(observation).length > 0;
+  const missing = listMemberNodes(observation).filter(
+    (node) => !isRunning(node) && !explained.has(node) && !isHeardByLeader(node, observation.leader),
   );
   return missing.map((node): Finding => {
     if (node.state === 'starting') {
       const message = `${node.name} ${describeProbeFailure([node])}.`;
-      const suggestion = 'Wait until it follows the leader.';
-      return { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] };
+      return { code: 'node-behind', nodes: [node], message, suggestions: ['Wait until it follows the leader.'] };
     }
     const subject = node.id === formerLeaderId ? `${node.name}, the previous leader,` : node.name;
     const leaderNote = mayHaveLeader ? '' : ' There is no leader yet.';
@@ -247,24 +215,18 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
 }
 
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
-export function findMissingLeader(
-  { leader, unresponsiveLeader, membershipSource }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
-  if (leader !== null || unresponsiveLeader !== null || membershipSource === null || explained.size > 0) return [];
+export function findMissingLeader(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+  if (hasKnownLeader(observation) || observation.membershipSource === null || explained.size > 0) return [];
   const message = 'No leader: an election is in progress.';
   return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
 }
 
 /** Returns the number of leaders elected in the last minute, or 0 if that is too few to be a problem. */
 export function countFrequentElections({ nodes }: Observation): number {
-  const terms = new Set(
-    nodes.flatMap(({ report }) =>
-      (report?.stats.events ?? []).flatMap((event) =>
-        event.type === 'leader' && event.atMs > (report?.stats.atMs ?? 0) - MINUTE_MS ? [event.term] : [],
-      ),
-    ),
-  );
+  const recentEvents = nodes
+    .filter(isRunning)
+    .flatMap(({ report: { stats } }) => stats.events.filter(({ atMs }) => atMs > stats.atMs - MINUTE_MS));
+  const terms = new Set(recentEvents.flatMap((event) => (event.type === 'leader' ? event.term : [])));
   return terms.size < FREQUENT_ELECTIONS_PER_MINUTE ? 0 : terms.size;
 }
 
@@ -299,10 +261,6 @@ function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport 
   return leader?.status.members.find((member) => member.id === id)?.isHeard === true;
 }
 
-function isMember({ id }: ObservedNode, members: readonly MemberStatus[]): boolean {
-  return members.some((member) => member.id === id);
-}
-
 /** Reports a leader that does not respond to this host, but still leads over its existing connections. */
 export function findUnresponsiveLeader(
   { unresponsiveLeader: node, nodes, membershipSource }: Observation,
@@ -312,35 +270,24 @@ export function findUnresponsiveLeader(
   const message =
     `${node.name}, the leader, ${describeProbeFailure([node])}. The others still follow it. ` +
     'It is unknown whether clients can write; those that are already connected to it may.';
-  const checkSuggestion: Suggestion =
+  const checkSuggestion =
     node.state === 'silent'
       ? `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other));
-  const restartSuggestions: readonly Suggestion[] = isMajority(otherVoters, membershipSource?.members ?? [])
-    ? [`If neither helps, restart ${node.name}: the others then elect another leader.`]
-    : [];
-  return [
-    {
-      code: 'leader-silent',
-      nodes: [node],
-      message,
-      suggestions: ['raft leader transfer', checkSuggestion, ...restartSuggestions],
-    },
-  ];
+  const suggestions = ['raft leader transfer', checkSuggestion];
+  if (isMajority(otherVoters, membershipSource?.members ?? []))
+    suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);
+  return [{ code: 'leader-silent', nodes: [node], message, suggestions }];
 }
 
 /** Returns the nodes that no probe reaches, if they are a majority and so may have a leader; otherwise none. */
-export function listUnreachableMajority({
-  leader,
-  unresponsiveLeader,
-  membershipSource,
-  nodes,
-}: Observation): readonly ObservedNode[] {
-  if (leader !== null || unresponsiveLeader !== null || membershipSource === null) return [];
+export function listUnreachableMajority(observation: Observation): readonly ObservedNode[] {
+  const { membershipSource, nodes } = observation;
+  if (hasKnownLeader(observation) || membershipSource === null) return [];
+  // These failures do not prove that a node is down: it may be running and serving others.
   const unreachable = nodes.filter(
-    ({ report, probeFailure }) =>
-      report === null && probeFailure !== undefined && INCONCLUSIVE_FAILURES.includes(probeFailure.type),
+    (node) => !isRunning(node) && hasProbeFailure(node, 'unreachable', 'unresolved', 'forbidden'),
   );
   return isMajority(unreachable, membershipSource.members) ? unreachable : [];
 }
@@ -364,6 +311,7 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
   const isBeingAdded = (id: string): boolean =>
     membershipSource?.members.some((member) => member.id === id) === true ||
     leader?.status.configuration.waitsFor.includes(id) === true;
+  const serverFlag = membershipSource === null ? ' --server URL   # the address of a member' : '';
   return nodes
     .filter(isRunning)
     .filter(({ report: { status, stats } }) => status.members.length === 0 && stats.uptimeMs >= JOIN_GRACE_MS)
@@ -372,11 +320,6 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
       code: 'not-added',
       nodes: [node],
       message: `${node.name} runs, but has not been added to the cluster.`,
-      suggestions: [suggestAddingNode(node, membershipSource !== null)],
+      suggestions: [`raft config add ${node.report.status.id}=${node.url}${serverFlag}`],
     }));
-}
-
-function suggestAddingNode({ url, report }: NodeWithReport, knowsMemberAddress: boolean): Suggestion {
-  const addCommand = `config add ${report.status.id}=${url}`;
-  return knowsMemberAddress ? `raft ${addCommand}` : `raft ${addCommand} --server URL   # the address of a member`;
 }

@@ -1,9 +1,15 @@
 // Health rules for lost or diverged data: nodes that run on an older copy of their data ("outdated"), logs deleted
 // under a running node, and state machines that differ.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { type Finding, formatNodeNames, hasDamagedData, type Suggestion, suggestRestarts } from '../finding.ts';
-import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import {
+  type Finding,
+  formatNodeArguments,
+  formatNodeNames,
+  hasDamagedData,
+  type Suggestion,
+  suggestRestarts,
+} from '../finding.ts';
+import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** For when the nodes with an intact log are not a majority. */
@@ -15,59 +21,38 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
+  if (leader !== null || membershipSource === null || outdated.length === 0) return [];
   const otherNodes = nodes.filter((node) => !outdated.includes(node));
-  if (
-    leader !== null ||
-    membershipSource === null ||
-    outdated.length === 0 ||
-    isMajority(otherNodes, membershipSource.members)
-  )
-    return [];
+  if (isMajority(otherNodes, membershipSource.members)) return [];
   // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
-  return [
+  const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${witnesses}.`;
+  const suggestions = [
+    `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
+    `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
     {
-      code: 'no-quorum',
-      nodes: outdated,
-      message: `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${witnesses}.`,
-      suggestions: [
-        `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
-        `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
-        {
-          localClusterArgs: 'recover plan',
-          fallbackText:
-            'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
-        },
-        `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
-      ],
+      localClusterArgs: 'recover plan',
+      fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
     },
+    `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
   ];
+  return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
 
 /** Reports members that were started on an older copy of their data, or without any. */
-export function findOutdatedNodes(
-  { nodes, membershipSource }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
-  const isMember = (node: ObservedNode) => membershipSource?.members.some(({ id }) => id === node.id) === true;
-  return nodes
-    .filter((node) => hasLostData(node) && isMember(node) && !explained.has(node))
-    .map((node) => {
-      const witnesses = formatWitnessNames([node], nodes);
-      const evidence = witnesses === '' ? '' : ` The lost data was seen by ${witnesses}.`;
-      return {
-        code: 'node-outdated',
-        nodes: [node],
-        message: `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`,
-        suggestions: [
-          {
-            localClusterArgs: `node rejoin ${node.name}`,
-            fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
-          },
-        ],
-      };
-    });
+export function findOutdatedNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !explained.has(node));
+  return outdated.map((node) => {
+    const witnesses = formatWitnessNames([node], observation.nodes);
+    const evidence = witnesses === '' ? '' : ` The lost data was seen by ${witnesses}.`;
+    const message = `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`;
+    const suggestion = {
+      localClusterArgs: `node rejoin ${node.name}`,
+      fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
+    };
+    return { code: 'node-outdated', nodes: [node], message, suggestions: [suggestion] };
+  });
 }
 
 /** Names the peers that detected the data loss. One that joined after the copy was made is shown by its id. */
@@ -97,11 +82,8 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   const message = `The ${log} of ${formatNodeNames(nodesWithoutLog)} ${was} deleted or replaced while ${nodesWithoutLog.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
   const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
   const members = membershipSource?.members ?? [];
-  if (isMajority(intact, members))
-    return [
-      { code: 'log-lost', nodes: nodesWithoutLog, message, suggestions: [suggestRestartToCopyLog(nodesWithoutLog)] },
-    ];
-  const absent = nodes.filter((node) => node.report === null && !hasDamagedData(node));
+  // Without a majority of intact logs, the nodes that are down are needed too.
+  const absent = isMajority(intact, members) ? [] : nodes.filter((node) => !isRunning(node) && !hasDamagedData(node));
   const suggestions = isMajority([...intact, ...absent], members)
     ? [...suggestRestarts(absent), suggestRestartToCopyLog(nodesWithoutLog, absent)]
     : SAVE_AND_RESTORE_SUGGESTIONS;
@@ -111,9 +93,9 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
 /** After a restart, a node copies the log from the others. That needs a quorum, so `absent` must return first. */
 function suggestRestartToCopyLog(
   nodesWithoutLog: readonly ObservedNode[],
-  absent: readonly ObservedNode[] = [],
+  absent: readonly ObservedNode[],
 ): Suggestion {
-  const nodeArguments = nodesWithoutLog.map(({ name }) => quoteShellArg(name)).join(' ');
+  const nodeArguments = formatNodeArguments(nodesWithoutLog);
   const [conditionPrefix, conditionSuffix] =
     absent.length === 0
       ? ['', '']
@@ -157,12 +139,6 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
     fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${outlier?.name}; copies the log again`,
   };
-  return [
-    {
-      code: 'states-differ',
-      nodes: outliers,
-      message,
-      suggestions: hasSingleOutlier ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion],
-    },
-  ];
+  const suggestions = hasSingleOutlier ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion];
+  return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }

@@ -2,31 +2,29 @@
 
 import { canMachinesMix, describeMachine, UNNAMED_MACHINE } from '../../../raft/machine/machine-name.ts';
 import { type Finding, formatNodeNames } from '../finding.ts';
-import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 
 /** Reports members whose machines cannot work together, and blames those that differ from `membershipSource`. */
 export function findOtherMachines(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const members = listRunningMembers(observation).filter((node) => !explained.has(node));
+  const members = listMemberNodes(observation).filter((node) => isRunning(node) && !explained.has(node));
   const machines = members.map(getMachine);
   if (machines.every((one) => machines.every((other) => canMachinesMix(one, other)))) return [];
   const nodes = members.filter((node) => getMachine(node) !== observation.membershipSource?.machine);
   const message = `The members run different state machines: ${describeMachines(members)}.`;
-  const text = 'Remove the nodes with the wrong machine, and add new ones with the right one.';
-  return [{ code: 'machines-differ', nodes, message, suggestions: [text] }];
+  const suggestion = 'Remove the nodes with the wrong machine, and add new ones with the right one.';
+  return [{ code: 'machines-differ', nodes, message, suggestions: [suggestion] }];
 }
 
 /** Reports unnamed machines beside named ones. They work together, but only the user knows if they are the same. */
 export function findUnnamedMachines(observation: Observation): readonly Finding[] {
-  const members = listRunningMembers(observation).filter((node) => canMachinesMix(getMachine(node), UNNAMED_MACHINE));
+  const members = listMemberNodes(observation).filter(
+    (node) => isRunning(node) && canMachinesMix(getMachine(node), UNNAMED_MACHINE),
+  );
   const nodes = members.filter((node) => getMachine(node) === UNNAMED_MACHINE);
   if (nodes.length === 0 || nodes.length === members.length) return [];
   const message = `The members may run different state machines: ${describeMachines(members)}.`;
-  const text = `Check that the program of ${formatNodeNames(nodes)} passes the same machine to createServer.`;
-  return [{ code: 'machine-unnamed', nodes, message, suggestions: [text] }];
-}
-
-function listRunningMembers({ nodes, membershipSource }: Observation): readonly ObservedNode[] {
-  return nodes.filter((node) => isRunning(node) && membershipSource?.members.some(({ id }) => id === node.id));
+  const suggestion = `Check that the program of ${formatNodeNames(nodes)} passes the same machine to createServer.`;
+  return [{ code: 'machine-unnamed', nodes, message, suggestions: [suggestion] }];
 }
 
 function getMachine({ report }: ObservedNode): string {

@@ -2,10 +2,16 @@
 
 import { stripScheme } from '../../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../../raft/timing.ts';
-import { canReplaceLeader } from '../fault-tolerance.ts';
+import { canSurviveWithout } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
-import { isRunning, type NodeWithReport, type Observation, type ObservedNode } from '../observation.ts';
+import {
+  isRunning,
+  listMemberNodes,
+  type NodeWithReport,
+  type Observation,
+  type ObservedNode,
+} from '../observation.ts';
 import { isStalling } from '../process-load.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
 import { canVote } from '../voter-groups.ts';
@@ -38,10 +44,9 @@ const LATENCY_WINDOW_MS = 5_000;
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
-  const memberIds = new Set(leader.status.members.map(({ id }) => id));
-  const healthyMembers = nodes.filter(
-    (node) =>
-      memberIds.has(node.id ?? '') && canVote(node) && !isCutOffFromLeader(node, leader) && !isNodeStalling(node),
+  // A node whose event loop stalls fails to respond even if its links work.
+  const healthyMembers = listMemberNodes(observation).filter(
+    (node) => canVote(node) && !isCutOffFromLeader(node, leader) && !isStalling(node),
   );
   const links = healthyMembers.flatMap((from, i) =>
     healthyMembers.flatMap((to, j): readonly BrokenLink[] => {
@@ -59,7 +64,7 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
     ...(unlistedCount > 0 ? [`and ${unlistedCount} more`] : []),
   ];
   const leaderName = formatNodeNames(nodes.filter(({ report }) => report === leader));
-  const riskNote = canReplaceLeader(observation)
+  const riskNote = canSurviveWithout(observation, new Set([leader.status.id]))
     ? ''
     : ` If ${leaderName}, the leader, fails, the others may not be able to elect another one.`;
   return [
@@ -74,11 +79,6 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
   ];
 }
 
-/** Whether a node's event loop stalls. Such a node fails to respond even if its links work. */
-function isNodeStalling({ report }: ObservedNode): boolean {
-  return report !== null && isStalling(report);
-}
-
 function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
   if (worksInReverse === false) return `${from.name} and ${to.name} do not reach each other within a second`;
   const reverseNote = worksInReverse === true ? `, although ${to.name} reaches ${from.name}` : '';
@@ -91,12 +91,10 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
 }
 
 /** Reports latency so high that a few late messages cause an election. Skips nodes that are already `explained`. */
-export function findSlowNetwork(
-  { leader, nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findSlowNetwork(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const { leader } = observation;
   if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];
-  const slowest = findSlowLink({ leader, nodes }, explained);
+  const slowest = findSlowLink(observation, explained);
   if (slowest === undefined) return [];
   const { from, to, roundTripMs, timeoutMs } = slowest;
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
@@ -110,10 +108,7 @@ export function findSlowNetwork(
 }
 
 /** Returns the link with the longest round trip, if that is too long for the election timeout. */
-export function findSlowLink(
-  { leader, nodes }: Pick<Observation, 'leader' | 'nodes'>,
-  explained: ReadonlySet<ObservedNode> = new Set(),
-) {
+export function findSlowLink({ leader, nodes }: Observation, explained: ReadonlySet<ObservedNode> = new Set()) {
   const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTUP_GRACE_MS);
   const links = running
     .filter(({ report }) => leader === null || report === leader)

@@ -96,11 +96,9 @@ export function findCpuStarvation(
 ): readonly Finding[] {
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
   if ([...explained].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
-  const starved = nodes.filter(isRunning).filter((node) => {
-    if (explained.has(node) || isProcessBusy(node.report) || node.report.stats.uptimeMs < STARTUP_GRACE_MS)
-      return false;
-    return isEventLoopDelayed(node.report);
-  });
+  const isStarved = (report: NodeReport) =>
+    report.stats.uptimeMs >= STARTUP_GRACE_MS && isEventLoopDelayed(report) && !isProcessBusy(report);
+  const starved = nodes.filter(isRunning).filter((node) => !explained.has(node) && isStarved(node.report));
   return starved.map((node) => {
     const { stats, status } = node.report;
     const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
@@ -119,28 +117,24 @@ export function findLaggingNodes(observation: Observation, explained: ReadonlySe
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
-    const waitSuggestions = ['Wait: it catches up by itself.'];
-    if (snapshotBytes !== null) {
-      const message = `${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`;
-      return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
-    }
+    const reportBehind = (message: string, suggestion = 'Wait: it catches up by itself.'): readonly Finding[] => [
+      { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] },
+    ];
+    if (snapshotBytes !== null)
+      return reportBehind(`${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`);
     const isPastStartup = stats.uptimeMs >= STARTUP_GRACE_MS;
     if (leader !== null && missingEntries > 0 && isPastStartup && isReplicationStuck(status.id, leader)) {
       const leaderNodes = nodes.filter(({ report }) => report === leader);
       const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
-      return [
-        { code: 'node-behind', nodes: [node], message, suggestions: [suggestConnectionTest(leaderNodes, [node])] },
-      ];
+      return reportBehind(message, suggestConnectionTest(leaderNodes, [node]));
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
       const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(missingEntries, 'entry', 'entries')}.${writesNote}`;
-      const recheckSuggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
-      return [{ code: 'node-behind', nodes: [node], message, suggestions: [recheckSuggestion] }];
+      return reportBehind(message, 'Check again: if the gap has grown, its network or disk is too slow for the load.');
     }
     if (stats.queues.applies < BEHIND_UNAPPLIED_ENTRIES) return [];
-    const message = `${node.name} is still applying its log: ${stats.queues.applies} entries are left.`;
-    return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
+    return reportBehind(`${node.name} is still applying its log: ${stats.queues.applies} entries are left.`);
   });
 }
 
@@ -162,12 +156,8 @@ export function findFullState({ leader, nodes }: Observation): readonly Finding[
 function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   const heapOption = suggestLargerHeap(bytesMax);
   if (heapOption === undefined) return [];
-  return [
-    {
-      localClusterArgs: `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`,
-      fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}`,
-    },
-  ];
+  const localClusterArgs = `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`;
+  return [{ localClusterArgs, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` }];
 }
 
 /** Reports writes that are slow because the commands are large, as one finding: all nodes write the same ones. */

@@ -1,7 +1,9 @@
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { Restarts } from '../../../raft/stats.ts';
+import type { HealthRule } from '../finding.ts';
 import { describeProbeFailure, type Finding, type Suggestion, suggestRestarts } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
+import { isRunning } from '../observation.ts';
 
 /** Fewest restarts that count as a loop. An operator may well restart a node twice. */
 const RESTARTS_MIN = 3;
@@ -32,10 +34,8 @@ export function listRestartingNodes({ nodes }: Observation): readonly Restarting
 }
 
 /** False for a node that is merely unresponsive, and so not known to have exited. */
-function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
-  return (
-    state === 'running' || state === 'starting' || probeFailure?.type === 'refused' || probeFailure?.type === 'stopped'
-  );
+function mayBeRestarting({ state }: ObservedNode): boolean {
+  return state === 'running' || state === 'starting' || state === 'stopped';
 }
 
 function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
@@ -43,19 +43,11 @@ function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly Observ
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
 
-export function findRestartLoopsWhileDown(observation: Observation): readonly Finding[] {
-  return findRestartLoops(observation, ({ report }) => report === null);
-}
+export const findRestartLoopsWhileDown: HealthRule = (observation) => findRestartLoops(observation, { isUp: false });
+export const findRestartLoopsWhileUp: HealthRule = (observation) => findRestartLoops(observation, { isUp: true });
 
-export function findRestartLoopsWhileUp(observation: Observation): readonly Finding[] {
-  return findRestartLoops(observation, ({ report }) => report !== null);
-}
-
-function findRestartLoops(
-  observation: Observation,
-  shouldInclude: (node: ObservedNode) => boolean,
-): readonly Finding[] {
-  const restarting = listRestartingNodes(observation).filter(({ node }) => shouldInclude(node));
+function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: boolean }): readonly Finding[] {
+  const restarting = listRestartingNodes(observation).filter(({ node }) => isRunning(node) === isUp);
   return restarting.map(({ node, count, withinMs }) => {
     const error = observation.lastErrors.get(node.id ?? '');
     const restartsText = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;

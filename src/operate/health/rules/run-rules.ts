@@ -14,23 +14,22 @@ export interface SuggestionContext {
  * Runs health rules in order, and returns their findings as problems. `explained` holds the nodes that earlier rules
  * have reported, so that a rule can skip the symptoms of a known cause.
  */
-export function runRules<Rule, Node extends ObservedNode>(
+export function runRules<Rule>(
   rules: readonly Rule[],
-  nodes: readonly Node[],
-  applyRule: (rule: Rule, explained: ReadonlySet<Node>) => readonly Finding[],
+  applyRule: (rule: Rule, explained: ReadonlySet<ObservedNode>) => readonly Finding[],
   context: SuggestionContext,
 ): readonly Problem[] {
-  const explained = new Set<Node>();
+  const explained = new Set<ObservedNode>();
   const findings: Finding[] = [];
   for (const rule of rules) {
     const ruleFindings = applyRule(rule, explained);
     findings.push(...ruleFindings);
-    for (const node of nodes) if (ruleFindings.some((finding) => finding.nodes.includes(node))) explained.add(node);
+    for (const node of ruleFindings.flatMap(({ nodes }) => nodes)) explained.add(node);
   }
-  return findings.map(({ code, nodes: affected, message, suggestions }) => ({
+  return findings.map(({ code, nodes, message, suggestions }) => ({
     code,
     message,
-    nodes: affected.map(({ name }) => name),
+    nodes: nodes.map(({ name }) => name),
     suggestions: suggestions.map((each) => formatSuggestion(each, context)),
   }));
 }
