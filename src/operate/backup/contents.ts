@@ -1,7 +1,13 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
-import { type BackupListing, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
+import {
+  type BackupListing,
+  getLastBackupIndex,
+  listRestoreChains,
+  type RestoreChain,
+  withoutBackupFile,
+} from './directory.ts';
 import { readBackupSnapshot, readEntriesHeader, returnIfDamaged } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 
@@ -41,8 +47,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   for (const chain of listRestoreChains(backup)) {
     const snapshot = await readBackupSnapshot(chain.snapshot).catch(returnIfDamaged);
     // Start over without the damaged snapshot: a later one may still restore part of this range.
-    if (snapshot instanceof RaftError)
-      return await readBackupContents({ ...backup, snapshots: snapshots.filter((file) => file !== chain.snapshot) });
+    if (snapshot instanceof RaftError) return await readBackupContents(withoutBackupFile(backup, chain.snapshot));
     const { info } = snapshot;
     clusterId = info.clusterId;
     machine = getSnapshotOwner(snapshot);

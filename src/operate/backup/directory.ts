@@ -161,12 +161,8 @@ export async function withBackupListing<T>(dir: string, read: (backup: BackupLis
  */
 export async function requireBackupOrEmpty(dir: string): Promise<void> {
   const names = await listFileNames(dir);
-  if (
-    names.some((name) =>
-      [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN].some((pattern) => pattern.test(name)),
-    )
-  )
-    return;
+  const backupOnlyPatterns = [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN];
+  if (names.some((name) => backupOnlyPatterns.some((pattern) => pattern.test(name)))) return;
   // A new volume can contain lost+found and hidden files.
   if (names.every((name) => name === 'lost+found' || name.startsWith('.') || TEMPORARY_NAME_PATTERN.test(name))) return;
   throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {

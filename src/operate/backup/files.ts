@@ -63,25 +63,15 @@ export function getEntryTimeMs({ command }: Entry): number | undefined {
   return getPayloadTime(decodePayload(command));
 }
 
-function getLastPosition({ after, entries }: EntryBatch): ClusterLogPosition {
-  const { index, term } = requirePresent(entries.at(-1), 'the last entry');
-  return { clusterId: after.clusterId, index, term };
-}
-
 export async function writeEntriesFile(dir: string, batch: EntryBatch, { isMerged = false } = {}): Promise<void> {
-  const {
-    after: { clusterId, index, term },
-    entries,
-    frames,
-    stateHash,
-  } = batch;
+  const { after, entries, frames, stateHash } = batch;
+  // `after` may be a `ResumePoint`, whose other fields must not get into the header.
+  const { clusterId, index, term } = after;
   const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: computeTimeRange(entries), stateHash };
   const line = `${JSON.stringify({ format: ENTRIES_FORMAT_NAME, version: ENTRIES_FORMAT_VERSION, ...header })}\n`;
   const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
-  await writeBackupFile(
-    getEntriesPath(dir, { first: index + 1, last: getLastPosition(batch).index, isMerged }),
-    await Promise.all(gzipMembers),
-  );
+  const last = requirePresent(entries.at(-1), 'the last entry').index;
+  await writeBackupFile(getEntriesPath(dir, { first: index + 1, last, isMerged }), await Promise.all(gzipMembers));
 }
 
 /** Checks the content against the file's name. Throws `damaged`, `unsupported`, or a read error. */

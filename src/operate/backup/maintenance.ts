@@ -34,9 +34,9 @@ export async function isSnapshotDue(dir: string, nowMs: number, keepMs = Number.
 }
 
 export async function sumFileSizes(files: readonly { readonly path: string }[]): Promise<number> {
-  const sizes: number[] = [];
-  for (const { path } of files) sizes.push((await statOrEmpty(path)).size);
-  return sum(sizes);
+  let bytes = 0;
+  for (const { path } of files) bytes += (await statOrEmpty(path)).size;
+  return bytes;
 }
 
 /** Deletes unfinished files, and small files that have been merged into an intact larger one. */
@@ -59,11 +59,14 @@ async function deleteSupersededFiles({ entriesFiles }: BackupListing, cutoffAtMs
   for (const file of entriesFiles.toSorted((a, b) => a.first - b.first || b.last - a.last)) {
     if (coveringFile === undefined || file.last > coveringFile.last) [coveringFile, canDelete] = [file, undefined];
     else {
-      canDelete ??=
-        (await isOlderThan(coveringFile.path, cutoffAtMs)) && (await isIntact(readEntriesFile(coveringFile)));
+      canDelete ??= (await isOlderThan(coveringFile.path, cutoffAtMs)) && (await isIntact(coveringFile));
       if (canDelete) await rm(file.path, { force: true });
     }
   }
+}
+
+async function isIntact(file: EntriesFile): Promise<boolean> {
+  return !((await readEntriesFile(file).catch(returnIfDamagedOrMissing)) instanceof RaftError);
 }
 
 /** Merges groups of consecutive small files. A trailing group that is not full yet stays unmerged. */
@@ -97,10 +100,6 @@ async function mergeFiles(dir: string, files: readonly EntriesFile[]): Promise<v
     );
     batches = [];
   }
-}
-
-async function isIntact(readAttempt: Promise<unknown>): Promise<boolean> {
-  return !((await readAttempt.catch(returnIfDamagedOrMissing)) instanceof RaftError);
 }
 
 async function isOlderThan(path: string, cutoffAtMs: number): Promise<boolean> {

@@ -5,6 +5,7 @@ import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { createNotKvStoreError } from '../../client/kv-response.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
@@ -99,10 +100,7 @@ export function buildRestoreTransaction(differences: readonly KeyDifference[]): 
       restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored },
     ),
   };
-  const totalCharacters = differences.reduce(
-    (total, { key, restored }) => total + key.length + (restored?.length ?? 0),
-    0,
-  );
+  const totalCharacters = sum(differences.map(({ key, restored }) => key.length + (restored?.length ?? 0)));
   // Check `totalCharacters` before stringifying: the complete state could exceed the maximum string length.
   if (
     differences.length <= TRANSACTION_ITEMS_MAX &&

@@ -57,22 +57,18 @@ export async function runBackup(targetCluster: TargetCluster, options: BackupOpt
   const { dir, keepMs, isOnce, machine, report } = options;
   const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
   // `isOnce` needs the leader's commit index. Otherwise the status of any responding node will do.
-  const {
-    clusterId,
-    commitIndex,
-    machine: clusterMachine,
-  } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
-  if (machine !== undefined) requireClusterMachine(clusterMachine, machine);
+  const status = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
+  if (machine !== undefined) requireClusterMachine(status.machine, machine);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);
   });
   await requireBackupOrEmpty(dir);
-  await requireBackupMachine(clusterMachine, dir);
+  await requireBackupMachine(status.machine, dir);
   if (keepMs !== undefined) report({ type: 'keeping', keepMs });
-  const source = new BackupSource({ ...targetCluster, clusterId }, view);
+  const source = new BackupSource({ ...targetCluster, clusterId: status.clusterId }, view);
   try {
     const runner = new BackupRunner(source, options);
-    await (isOnce === true ? runner.runOnce(commitIndex) : runner.run());
+    await (isOnce === true ? runner.runOnce(status.commitIndex) : runner.run());
     await runner.finish();
   } finally {
     source.close();
@@ -117,11 +113,11 @@ class BackupRunner {
 
   async runOnce(throughIndex: number): Promise<void> {
     await this.#catchUp(throughIndex);
-    await this.#runMaintenance({ testsRestore: false });
+    await this.#runMaintenance({ withTestRestore: false });
   }
 
   async finish(): Promise<void> {
-    await this.#ensureRestorable({ testsRestore: true });
+    await this.#ensureRestorable({ withTestRestore: true });
     this.#options.report({ type: 'stopped', index: this.#writer.lastSavedIndex });
     if (this.#outdatedMachineError !== undefined) throw this.#outdatedMachineError;
   }
@@ -192,17 +188,17 @@ class BackupRunner {
     const pauseMs = Math.min(MAINTENANCE_INTERVAL_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
     while (this.#state !== 'following' && !stopSignal.aborted) await sleep(POLL_MS, stopSignal);
     for (; !stopSignal.aborted; await sleep(pauseMs, stopSignal)) {
-      const testsRestore = performance.now() - this.#lastTestRestoreAtMs >= TEST_RESTORE_INTERVAL_MS;
+      const withTestRestore = performance.now() - this.#lastTestRestoreAtMs >= TEST_RESTORE_INTERVAL_MS;
       const outage = await this.#writer.checkCluster().catch(returnIfOutage);
-      if (outage === undefined) await this.#runMaintenance({ testsRestore });
+      if (outage === undefined) await this.#runMaintenance({ withTestRestore });
     }
   }
 
-  async #runMaintenance({ testsRestore }: { readonly testsRestore: boolean }): Promise<void> {
+  async #runMaintenance({ withTestRestore }: { readonly withTestRestore: boolean }): Promise<void> {
     const { dir, keepMs, isOnce, report } = this.#options;
     await this.#prune();
     try {
-      await this.#ensureRestorable({ testsRestore });
+      await this.#ensureRestorable({ withTestRestore });
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
       const outage = returnIfOutage(error);
@@ -226,25 +222,25 @@ class BackupRunner {
 
   /**
    * Ensures that the latest state can be restored, by refetching entries or taking a new snapshot. With
-   * `testsRestore`, it checks by replaying the files; otherwise it detects only missing files.
+   * `withTestRestore`, it checks by replaying the files; otherwise it detects only missing files.
    */
-  async #ensureRestorable({ testsRestore }: { readonly testsRestore: boolean }): Promise<void> {
+  async #ensureRestorable({ withTestRestore }: { readonly withTestRestore: boolean }): Promise<void> {
     const { dir, report } = this.#options;
     await this.#writer.refetchLostEntries().catch(returnIfOutage);
-    const problem = await this.#findLatestStateProblem(testsRestore);
+    const problem = await this.#findLatestStateProblem(withTestRestore);
     if (problem !== undefined) {
       report({ type: 'damaged', reason: problem });
       await this.#addSnapshot();
-      const remainingProblem = await this.#findLatestStateProblem(testsRestore);
+      const remainingProblem = await this.#findLatestStateProblem(withTestRestore);
       if (remainingProblem !== undefined)
         throw new RaftError('damaged', `The last state cannot be restored: ${remainingProblem}`, {
           suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
-    if (testsRestore) this.#lastTestRestoreAtMs = performance.now();
+    if (withTestRestore) this.#lastTestRestoreAtMs = performance.now();
   }
 
-  async #findLatestStateProblem(testsRestore: boolean): Promise<string | undefined> {
+  async #findLatestStateProblem(withTestRestore: boolean): Promise<string | undefined> {
     this.#writer.throwIfDirectoryGone();
     const savedIndex = this.#writer.lastSavedIndex;
     const backup = await listBackup(this.#options.dir);
@@ -252,7 +248,7 @@ class BackupRunner {
     if (newestSnapshot === undefined) return `${backup.dir} has no snapshot.`;
     const { last } = buildRestoreChain(newestSnapshot, backup);
     if (last < Math.max(savedIndex, getLastBackupIndex(backup))) return `The file with entry ${last + 1} is missing.`;
-    return testsRestore ? await this.#testRestore(backup, newestSnapshot, last) : undefined;
+    return withTestRestore ? await this.#testRestore(backup, newestSnapshot, last) : undefined;
   }
 
   async #testRestore(backup: BackupListing, snapshot: BackupSnapshotFile, index: number): Promise<string | undefined> {

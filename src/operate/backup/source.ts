@@ -86,13 +86,9 @@ export class BackupSource {
     const page = await this.readPage(from, { throughIndex: from + tail.length - 1, tail }).catch(
       ignoreCompactedOrUnsupported,
     );
-    return (
-      page && {
-        ...page,
-        entries: page.entries.slice(tail.length),
-        frames: page.frames.subarray(encodeFrames(tail).length),
-      }
-    );
+    if (page === undefined) return undefined;
+    const tailBytes = encodeFrames(tail).length;
+    return { ...page, entries: page.entries.slice(tail.length), frames: page.frames.subarray(tailBytes) };
   }
 
   /** Fetches the entries from the last timestamped one up to `throughIndex`. Empty if no node can serve them. */
@@ -125,7 +121,7 @@ export class BackupSource {
         toRaftError,
       );
       const failure =
-        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, requirements.throughIndex);
+        page instanceof RaftError ? page : this.#findStalenessError(server, page, from, requirements.throughIndex);
       if (failure !== undefined) {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
@@ -159,7 +155,7 @@ export class BackupSource {
   }
 
   /** Returns an error if the node has no leader or lacks required entries. Also records its commit index. */
-  #checkStaleness(
+  #findStalenessError(
     server: string,
     { entries, commitIndex }: FetchedLog,
     from: number,
@@ -208,13 +204,7 @@ function rankServers({ answers, known }: ClusterView): string[] {
 
 /** Prefers the listed codes: another error, such as a rejection, matters only if no node is merely unavailable. */
 function pickFailureToReport(failures: readonly RaftError[]): RaftError {
-  const findByCode = (code: string) => failures.find((failure) => failure.code === code);
-  return requirePresent(
-    findByCode('compacted') ??
-      findByCode('no-leader') ??
-      findByCode('unreachable') ??
-      findByCode('stopping') ??
-      failures[0],
-    'a failure',
-  );
+  const preferredCodes = ['compacted', 'no-leader', 'unreachable', 'stopping'];
+  const [preferred] = preferredCodes.flatMap((code) => failures.filter((failure) => failure.code === code));
+  return requirePresent(preferred ?? failures[0], 'a failure');
 }

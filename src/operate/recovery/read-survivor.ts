@@ -11,6 +11,7 @@ import {
 } from '../../inspect/source/snapshot-file.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
@@ -24,6 +25,7 @@ import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { NODE_FILE, OUTDATED_FILE, PEERS_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
@@ -81,7 +83,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, truncatedThrough, damage, ...logContent } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
-  const hardState = await tryReadAndDecode(join(directory, 'state'), decodeHardState);
+  const hardState = await tryReadAndDecode(join(directory, STATE_FILE), decodeHardState);
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && snapshotPaths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
@@ -94,13 +96,13 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     directory,
     identity,
     // Damage that hides the name must not keep the other survivors from being compared.
-    machine: await findMachineName(directory, path, location).catch(() => undefined),
+    machine: await readMachineName(directory, path, location).catch(() => undefined),
     location,
     ...logContent,
     configuration: logContent.configurations.at(-1)?.configuration,
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
     isBehindSnapshot: installingSnapshotPath === undefined && logEnd < snapshotIndex,
-    committedThrough: snapshotIndex > commitHint ? snapshotIndex : commitHint,
+    committedThrough: maxBigInt(snapshotIndex, commitHint),
     damage: damage ?? describeMissingData(),
     state: hardState && {
       ...hardState,
@@ -110,7 +112,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   };
 }
 
-async function findMachineName(
+async function readMachineName(
   directory: string,
   snapshotPath: string | undefined,
   location: LogLocation | undefined,
@@ -131,8 +133,8 @@ async function readPeersAndOutdatedMarker(
   directory: string,
   identity: NodeIdentity,
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
-  const peers = (await tryReadAndDecode(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
-  const outdatedMarker = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
+  const peers = (await tryReadAndDecode(join(directory, PEERS_FILE), decodePeers)) ?? new Map<NodeId, PeerRecord>();
+  const outdatedMarker = await readBytes(join(directory, OUTDATED_FILE), 0, SMALL_BODY_BYTES_MAX);
   const reporter = findOutdatedReporter(
     identity,
     outdatedMarker.length === 0 ? undefined : outdatedMarker,
@@ -142,7 +144,7 @@ async function readPeersAndOutdatedMarker(
 }
 
 async function readIdentity(directory: string): Promise<NodeIdentity> {
-  const bytes = await readBytes(join(directory, 'node.json'), 0, SMALL_BODY_BYTES_MAX);
+  const bytes = await readBytes(join(directory, NODE_FILE), 0, SMALL_BODY_BYTES_MAX);
   if (bytes.length === 0)
     throw new RaftError('no-such-file', `${directory} has no data of a node.`, {
       suggestions: [`ls ${quoteShellArg(directory)}   # before-rejoin-N has what was there earlier, if it exists`],
@@ -198,16 +200,7 @@ async function readLogContent(
     const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
-  return {
-    lastIndex,
-    lastTerm,
-    terms,
-    configurations,
-    damage,
-    readableThrough,
-    logEnd,
-    truncatedThrough,
-  };
+  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, truncatedThrough };
 }
 
 /** Reads and decodes a small file. Returns undefined if it is missing or damaged. */
