@@ -112,12 +112,8 @@ async function runWithStopContext<T>(
   if (clusterView.source === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
   const canReserve = !isUserMachine(clusterView.source?.machine ?? 'kv');
-  const client = createClient(toClientOptions(clusterView));
-  try {
-    return await action({ targetCluster, client, id, name: name ?? id, canReserve });
-  } finally {
-    client.close();
-  }
+  using client = createClient(toClientOptions(clusterView));
+  return await action({ targetCluster, client, id, name: name ?? id, canReserve });
 }
 
 /**

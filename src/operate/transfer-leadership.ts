@@ -29,13 +29,9 @@ export async function transferLeadership(
   const clusterStatus = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
-  const client = createClient({ ...toClientOptions(view), timeoutMs });
-  try {
-    await client.transferLeadership(targetId);
-    return await client.leader();
-  } finally {
-    client.close();
-  }
+  using client = createClient({ ...toClientOptions(view), timeoutMs });
+  await client.transferLeadership(targetId);
+  return await client.leader();
 }
 
 /** Throws if the node is not a voter, or if it responds to neither the leader (`isHeard`) nor this client. */

@@ -11,6 +11,7 @@ import { describeSystemError, getSystemErrorCode, isPermissionError } from '../.
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
+import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import {
   type Cluster,
@@ -85,9 +86,9 @@ export async function editCluster(
   try {
     const before = await ensureClusterCredentials(decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir));
     const after = await edit(before);
-    if (after !== before)
-      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
-    return after === before ? before : await ensureClusterCredentials(after);
+    if (after === before) return before;
+    await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
+    return await ensureClusterCredentials(after);
   } finally {
     await lock.release();
   }
@@ -96,16 +97,12 @@ export async function editCluster(
 /** Marks the nodes that have data as `established`. From then on, an empty data directory means data loss. */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
-    const isNewlyEstablished = (node: ClusterNode): boolean => !node.established && isDataDirInitialized(node);
+    // A node writes `node.json` as the last step of initializing its data directory.
+    const isNewlyEstablished = (node: ClusterNode) => !node.established && existsSync(join(node.dataDir, NODE_FILE));
     if (!before.nodes.some(isNewlyEstablished)) return before;
     const nodes = before.nodes.map((node) => (isNewlyEstablished(node) ? { ...node, established: true } : node));
     return { ...before, nodes };
   });
-}
-
-/** A node writes `node.json` as the last step of initializing its data directory. */
-function isDataDirInitialized(node: ClusterNode): boolean {
-  return existsSync(join(node.dataDir, 'node.json'));
 }
 
 /** Returns the named nodes without duplicates, or all nodes if `names` is empty. Throws `usage` for an unknown name. */

@@ -2,7 +2,7 @@
 
 import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { isObjectOrArray } from '../../lib/json.ts';
+import { isObjectOrArray, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -71,27 +71,20 @@ export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cl
 
 /** Decodes and validates the `cluster.json` of `dir`, which users may have edited by hand. Throws `configuration`. */
 export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
-  const {
-    clusterId,
-    machine,
-    machineFile,
-    initialPeers,
-    nodes,
-    removed = [],
-  } = parseStoredCluster(decodeTextFile(bytes) ?? '', dir);
-  return {
-    dir,
-    clusterId,
-    machine,
-    machineFile,
-    initialPeers,
-    nodes: nodes.map(({ joins = null, ...node }) => ({
-      ...node,
-      joins,
-      ...getNodePaths(dir, node.name, node.dataDir),
-    })),
-    removed,
-  };
+  const stored = tryParseJson(decodeTextFile(bytes));
+  if (!isStoredCluster(stored)) {
+    const reason = stored === undefined ? 'it is not JSON' : 'it is damaged, or from another version of raft';
+    throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
+      suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
+    });
+  }
+  const { clusterId, machine, machineFile, initialPeers, removed = [] } = stored;
+  const nodes = stored.nodes.map(({ joins = null, ...node }) => ({
+    ...node,
+    joins,
+    ...getNodePaths(dir, node.name, node.dataDir),
+  }));
+  return { dir, clusterId, machine, machineFile, initialPeers, nodes, removed };
 }
 
 export function getNodePaths(
@@ -105,20 +98,6 @@ export function getNodePaths(
 /** Node names are also used as file names. */
 export function isNodeName(text: string): boolean {
   return /^[\w.-]+$/.test(text);
-}
-
-function parseStoredCluster(text: string, dir: string): StoredCluster {
-  let reason = 'it is not JSON';
-  try {
-    const value: unknown = JSON.parse(text);
-    if (isStoredCluster(value)) return value;
-    reason = 'it is damaged, or from another version of raft';
-  } catch {
-    // `reason` already says that the text is not JSON.
-  }
-  throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
-    suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
-  });
 }
 
 function isStoredCluster(value: unknown): value is StoredCluster {

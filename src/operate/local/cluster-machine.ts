@@ -25,14 +25,10 @@ export function requireMachineArgument({ dir, machine, machineFile }: Cluster): 
 export function requireSameMachine(cluster: Cluster, { machine, machineFile }: ClusterMachine): void {
   if (machine === cluster.machine) return;
   const origin = machineFile === undefined ? '' : ` of ${machineFile}`;
+  const machineFlag = isBuiltInName(cluster.machine) ? '' : ' --machine FILE';
   throw new WrongMachineError(
     `The cluster in ${cluster.dir} runs the state machine "${cluster.machine}", not "${machine}"${origin}.`,
-    [
-      isBuiltInName(cluster.machine)
-        ? 'Continue with it: raft cluster up'
-        : 'Continue with it: raft cluster up --machine FILE',
-      'Or create another one: add --base-port 0 --dir DIR',
-    ],
+    [`Continue with it: raft cluster up${machineFlag}`, 'Or create another one: add --base-port 0 --dir DIR'],
   );
 }
 

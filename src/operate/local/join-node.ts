@@ -57,12 +57,8 @@ async function waitForMembership(
     return memberRole === joins && leader?.configuration.phase === 'stable';
   };
   const view = await fetchClusterView(toTargetCluster(cluster), 0);
-  const client = createClient(toTargetCluster(cluster));
-  try {
-    await withProgress(client, view, () => waitForJoin(child, hasJoined, timeoutMs));
-  } finally {
-    client.close();
-  }
+  using client = createClient(toTargetCluster(cluster));
+  await withProgress(client, view, () => waitForJoin(child, hasJoined, timeoutMs));
 }
 
 /** Deletes the node only if it certainly did not become a member. Returns the error to report. */

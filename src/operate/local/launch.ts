@@ -55,7 +55,7 @@ export async function launchNodes(
     for (const node of nodes) outputs.push(await openOutputFile(node));
     return outputs.map((output) => {
       const args = [...getProgramArgs(output.node), ...buildNodeArgs(cluster, output.node, mode)];
-      return spawnNode(execa, output, { args, mode, credentials: cluster.credentials });
+      return { ...spawnNode(execa, output, args, mode), credentials: cluster.credentials };
     });
   } finally {
     // The child processes have their own copies of the descriptors.
@@ -70,16 +70,12 @@ interface OutputFile {
   readonly startOffset: number;
 }
 
-interface SpawnOptions extends Pick<LaunchedNode, 'credentials'> {
-  readonly args: readonly string[];
-  readonly mode: LaunchMode;
-}
-
 function spawnNode(
   execa: typeof Execa,
   { node, file, startOffset }: OutputFile,
-  { args, mode, credentials }: SpawnOptions,
-): LaunchedNode {
+  args: readonly string[],
+  mode: LaunchMode,
+): Omit<LaunchedNode, 'credentials'> {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
   const subprocess = execa(process.execPath, args, {
@@ -100,14 +96,8 @@ function spawnNode(
     subprocess.unref();
   }
   const exited = subprocess.then((result) => ({ code: result.exitCode, signal: result.signal }));
-  return {
-    node,
-    credentials,
-    pid: subprocess.pid,
-    outputStartOffset: startOffset,
-    exited,
-    kill: (signal) => void subprocess.kill(signal),
-  };
+  const kill: LaunchedNode['kill'] = (signal) => void subprocess.kill(signal);
+  return { node, pid: subprocess.pid, outputStartOffset: startOffset, exited, kill };
 }
 
 async function openOutputFile(node: ClusterNode): Promise<OutputFile> {
@@ -180,9 +170,6 @@ function buildMembershipArgs({ initialPeers, nodes }: Cluster, node: ClusterNode
     return ['--peers', initialPeers.map(({ id, url }) => `${id}=${url}`).join(','), ...listenArgs];
   }
   const otherUrls = nodes.filter(({ id }) => id !== node.id).map(({ url }) => url);
-  return [
-    ...listenArgs,
-    ...(otherUrls.length === 0 ? [] : ['--join', otherUrls.join(',')]),
-    ...(otherUrls.length > 0 && node.joins === 'learner' ? ['--learner'] : []),
-  ];
+  if (otherUrls.length === 0) return listenArgs;
+  return [...listenArgs, '--join', otherUrls.join(','), ...(node.joins === 'learner' ? ['--learner'] : [])];
 }

@@ -21,12 +21,6 @@ export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
 /** The value of `JOB_VARIABLE` for a process that is not part of a job, even if its parent is. */
 export const NO_JOB = 'none';
 
-/** Returns how the user invokes this program: `npx raft` if it was started through npx, otherwise `raft`. */
-function getProgramName(): string {
-  const { npm_lifecycle_event: npmEvent, npm_lifecycle_script: npmScript } = process.env;
-  return npmEvent === 'npx' && /^['"]?raft\b/.test(npmScript ?? '') ? 'npx raft' : 'raft';
-}
-
 /** Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. */
 export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 
@@ -34,8 +28,9 @@ const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])
 
 /** Replaces `raft` with `npx raft` in the commands in `text`, if this program was started through npx. */
 export function prefixWithNpxIfNeeded(text: string): string {
-  const name = getProgramName();
-  return name === 'raft' ? text : text.replaceAll(PROGRAM_NAME_PATTERN, `${name} `);
+  const { npm_lifecycle_event: npmEvent, npm_lifecycle_script: npmScript = '' } = process.env;
+  const isStartedByNpx = npmEvent === 'npx' && /^['"]?raft\b/.test(npmScript);
+  return isStartedByNpx ? text.replaceAll(PROGRAM_NAME_PATTERN, 'npx raft ') : text;
 }
 
 /** Returns ` --dir DIR`, unless it is the default directory and `RAFT_SERVER`, which would win, is not set. */

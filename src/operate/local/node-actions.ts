@@ -45,20 +45,16 @@ export async function startStoppedNodes(
   }
   const toStart = nodes.filter((_, position) => rows[position]?.state === 'stopped' && !rows[position].removed);
   // A port that is in use must not keep the other nodes from starting.
-  const isPortFreeByPosition = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
-  const children = await launchNodes(
-    cluster,
-    toStart.filter((_, position) => isPortFreeByPosition[position]),
-    'detached',
-  );
+  const isFree = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
+  const startable = toStart.filter((_, position) => isFree[position]);
+  const children = await launchNodes(cluster, startable, 'detached');
   try {
     if (children.length > 0) await waitForResponses(children);
   } finally {
     await markEstablished(cluster);
   }
-  const [nodeWithPortInUse] = toStart.filter((_, position) => isPortFreeByPosition[position] === false);
-  if (nodeWithPortInUse !== undefined)
-    throw createPortInUseError(getNodePort(nodeWithPortInUse), `${nodeWithPortInUse.name} was not started`);
+  const blocked = toStart.find((node) => !startable.includes(node));
+  if (blocked !== undefined) throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
   return await readLocalClusterStatus(cluster, nodes);
 }
 
@@ -81,17 +77,13 @@ export async function signalNodes(
   const expectedState = STATE_AFTER_SIGNAL[signal];
   for (const node of nodes) {
     await signalNode(node, signal);
-    if (await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS)) {
-      // A killed process cannot log its own death, so append the line on its behalf.
-      const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
-      if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
-      continue;
+    if (!(await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS))) {
+      const message = `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
+      throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
     }
-    throw new RaftError(
-      'unexpected',
-      `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`,
-      { suggestions: ['raft cluster status   # shows its state'] },
-    );
+    // A killed process cannot log its own death, so append the line on its behalf.
+    const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
+    if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
   }
   return await readLocalClusterStatus(cluster, nodes);
 }

@@ -7,7 +7,7 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { editCluster, generateNodeId } from './cluster-file.ts';
 import { type Cluster, type ClusterNode, getNodePaths, isNodeName } from './cluster-format.ts';
 import { isTlsNode } from './cluster-tls.ts';
-import { findFreePorts, isPortFree } from './free-ports.ts';
+import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
 import { getNodePort } from './prepare.ts';
 
 export interface NewNode {
@@ -16,8 +16,6 @@ export interface NewNode {
   /** The role in which the node joins the cluster. */
   readonly joins: 'voter' | 'learner';
 }
-
-const PORT_MAX = 65_535;
 
 /**
  * Adds a node to `cluster.json`, with a new id and an unused name, port and data directory. Throws `usage` if the

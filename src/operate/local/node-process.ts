@@ -11,7 +11,7 @@ import type { ProcessIdentity } from '../../raft/ports.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { type LockDetails, readLock } from '../../raft/storage/lock.ts';
 import { isRunning } from '../../raft/storage/lock-holder.ts';
-import type { ClusterNode } from './cluster-format.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { pollUntil } from './poll-until.ts';
 
 /** Looks up locks and processes. Tests substitute their own. */
@@ -54,6 +54,12 @@ export async function findNodeProcess(node: ClusterNode, lookup = createHostProc
   return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
 }
 
+/** Returns the nodes that have a process, even a paused one. */
+export async function listLiveNodes({ nodes }: Cluster, lookup?: ProcessLookup): Promise<readonly ClusterNode[]> {
+  const processes = await Promise.all(nodes.map((node) => findNodeProcess(node, lookup)));
+  return nodes.filter((_, position) => processes[position]?.state !== 'stopped');
+}
+
 /**
  * Signals a node's process and returns it, or undefined if there is none. To rule out a reused pid, the start time
  * and boot id must match the lock, and any response from the node's address must have the node's id.
@@ -66,24 +72,18 @@ export async function signalNode(
   const nodeProcess = await findNodeProcess(node, lookup);
   if (nodeProcess.state === 'stopped') return undefined;
   const { identity, state, url } = nodeProcess;
-  const respondingId = state === 'paused' ? undefined : await probeNodeId(url);
-  if (respondingId !== undefined && respondingId !== node.id) {
+  const responder =
+    state === 'paused' ? undefined : await fetchNodeIdentity(url, undefined, PROBE_TIMEOUT_MS).catch(() => undefined);
+  if (responder !== undefined && responder.id !== node.id) {
     throw new RaftError(
       'not-permitted',
-      `No signal was sent to ${node.name}: pid ${identity.pid} holds its lock, but another node (${respondingId}) answers at ${url}.`,
+      `No signal was sent to ${node.name}: pid ${identity.pid} holds its lock, but another node (${responder.id}) answers at ${url}.`,
       { suggestions: [`ps -p ${identity.pid} -f   # shows that process`] },
     );
   }
   // Check again: the process may have exited during the probe, and its pid may have been reused.
   if (!isRunning(identity, lookup)) return undefined;
   return sendSignal(identity.pid, signal) ? identity : undefined;
-}
-
-function probeNodeId(url: string): Promise<string | undefined> {
-  return fetchNodeIdentity(url, undefined, PROBE_TIMEOUT_MS).then(
-    ({ id }) => id,
-    () => undefined,
-  );
 }
 
 /** Returns false on timeout. */

@@ -32,10 +32,7 @@ const RECENT_OUTPUT_BYTES = 64 * 1024;
 
 /** Returns the complete lines in the last 64 KiB of a file, or none if the file is missing. */
 export async function readRecentLines(path: string): Promise<readonly string[]> {
-  const size = await stat(path).then(
-    (file) => file.size,
-    () => 0,
-  );
+  const { size } = await stat(path).catch(() => ({ size: 0 }));
   const startOffset = Math.max(0, size - RECENT_OUTPUT_BYTES);
   // Drop the first line if reading may have started in the middle of it.
   return (await readLastLines(path, Number.POSITIVE_INFINITY, startOffset)).slice(startOffset === 0 ? 0 : 1);

@@ -1,12 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-const POLL_MS = 20;
-
 /** Polls `check` until it returns a value, and returns that value, or undefined on timeout. Rejects if `check` does. */
 export async function pollUntil<T>(
   check: () => Promise<T | undefined>,
   timeoutMs: number,
-  pollMs: number = POLL_MS,
+  pollMs = 20,
 ): Promise<T | undefined> {
   const deadlineAtMs = performance.now() + timeoutMs;
   for (;;) {

@@ -4,8 +4,8 @@ import { createCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
-import { findFreePorts, isPortFree } from './free-ports.ts';
-import { findNodeProcess, type ProcessLookup } from './node-process.ts';
+import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
+import { listLiveNodes, type ProcessLookup } from './node-process.ts';
 
 /** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
 export interface ClusterUpOptions {
@@ -22,8 +22,6 @@ export interface ClusterUpOptions {
 }
 
 export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as const;
-
-const PORT_MAX = 65_535;
 
 /**
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
@@ -43,15 +41,12 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
 }
 
 async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {
-  const {
-    dir,
-    count = CLUSTER_DEFAULTS.count,
-    basePort = CLUSTER_DEFAULTS.basePort,
-    machine = CLUSTER_DEFAULTS.machine,
-    machineFile,
-    tls = false,
-  } = options;
-  return createCluster(dir, { machine, machineFile, tls, ports: await choosePorts(count, basePort) });
+  const { dir, machine = CLUSTER_DEFAULTS.machine, machineFile, tls = false } = options;
+  const ports = await choosePorts(
+    options.count ?? CLUSTER_DEFAULTS.count,
+    options.basePort ?? CLUSTER_DEFAULTS.basePort,
+  );
+  return createCluster(dir, { machine, machineFile, tls, ports });
 }
 
 async function choosePorts(count: number, basePort: number): Promise<readonly number[]> {
@@ -80,8 +75,7 @@ async function assertNoNodeRunning(
   { machineFile }: ClusterUpOptions,
   processLookup: ProcessLookup | undefined,
 ): Promise<void> {
-  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processLookup)));
-  const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
+  const running = await listLiveNodes(cluster, processLookup);
   if (running.length === 0) return;
   const names = running.map((node) => node.name).join(', ');
   throw new RaftError('already-running', `The cluster in ${cluster.dir} is already running: ${names}.`, {
@@ -95,10 +89,10 @@ async function assertNoNodeRunning(
   });
 }
 
-async function assertPortsFree(ports: readonly number[], ...suggestions: readonly string[]): Promise<void> {
+async function assertPortsFree(ports: readonly number[], suggestion: string): Promise<void> {
   const isFree = await Promise.all(ports.map(isPortFree));
   const takenPort = ports.find((_, position) => isFree[position] === false);
-  if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', ...suggestions);
+  if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', suggestion);
 }
 
 /** `consequence` is a clause such as `no node was started`. */

@@ -12,20 +12,17 @@ import { NodeNameResolver } from './node-names.ts';
 import { readLastLines } from './output.ts';
 import { pollUntil } from './poll-until.ts';
 
-interface StartOptions {
-  readonly timeoutMs: number;
-  readonly timeoutCode: RaftErrorCode;
+interface WaitOptions<T> {
+  readonly timeoutMs?: number;
+  readonly timeoutCode?: RaftErrorCode;
   /** How many processes may exit early without failing the start. `onFailure` is called for each. Default: 0. */
   readonly failuresMax?: number;
   readonly onFailure?: (reason: RaftError) => void;
-}
-
-interface WaitOptions<T> extends StartOptions {
   /** Called on timeout. Returns a partial result to accept instead of throwing, if there is one. */
   readonly getFallback?: () => T | undefined;
 }
 
-const DEFAULT_START_OPTIONS: StartOptions = { timeoutMs: 30_000, timeoutCode: 'unreachable' };
+const START_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 const OUTPUT_LINES_SHOWN = 5;
 
@@ -60,12 +57,8 @@ export async function waitForLeader(
       ? getAcceptableAgreement()
       : undefined;
   };
-  const { leader, notFollowing } = await pollStartup(children, pollForAgreement, {
-    ...DEFAULT_START_OPTIONS,
-    failuresMax,
-    onFailure,
-    getFallback: getAcceptableAgreement,
-  });
+  const options = { failuresMax, onFailure, getFallback: getAcceptableAgreement };
+  const { leader, notFollowing } = await pollStartup(children, pollForAgreement, options);
   for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));
   return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
 }
@@ -106,14 +99,9 @@ export async function waitForJoin(
 async function pollStartup<T>(
   children: readonly LaunchedNode[],
   check: (running: readonly LaunchedNode[]) => Promise<T | undefined>,
-  {
-    timeoutMs,
-    timeoutCode,
-    failuresMax = 0,
-    onFailure = () => {},
-    getFallback = () => undefined,
-  }: WaitOptions<T> = DEFAULT_START_OPTIONS,
+  options: WaitOptions<T> = {},
 ): Promise<T> {
+  const { timeoutMs = START_TIMEOUT_MS, timeoutCode = 'unreachable', failuresMax = 0 } = options;
   const exits = new Map<LaunchedNode, ProcessExit>();
   const reportedFailures = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
@@ -126,11 +114,11 @@ async function pollStartup<T>(
       const reason = await createEarlyExitError(child, exit);
       const isFatal = failures.length > failuresMax || FATAL_EXIT_CODES.includes(exit.code);
       if (isFatal) throw reason;
-      onFailure(reason);
+      options.onFailure?.(reason);
     }
     return check(children.filter((child) => !exits.has(child)));
   };
-  const result = (await pollUntil(checkExitsThenPoll, timeoutMs, POLL_MS)) ?? getFallback();
+  const result = (await pollUntil(checkExitsThenPoll, timeoutMs, POLL_MS)) ?? options.getFallback?.();
   if (result !== undefined) return result;
   const names = children.map(({ node }) => node.name).join(', ');
   const output = await Promise.all(children.map(formatLastOutput));

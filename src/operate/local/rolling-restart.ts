@@ -83,11 +83,9 @@ async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, time
   const check = async () => {
     targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), 0)).leader?.commitIndex;
     const [status] = await fetchNodeStatuses([url], cluster);
-    return targetIndex !== undefined && status?.leaderId != null && status.lastApplied >= targetIndex
-      ? status
-      : undefined;
+    return (targetIndex !== undefined && status?.leaderId != null && status.lastApplied >= targetIndex) || undefined;
   };
-  if ((await pollUntil(check, timeoutMs)) !== undefined) return;
+  if (await pollUntil(check, timeoutMs)) return;
   throw new RaftError(
     'unreachable',
     `${name} has not caught up within ${timeoutMs / 1_000} s. No further node was restarted.`,

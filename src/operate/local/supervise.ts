@@ -3,7 +3,7 @@ import { readLock } from '../../raft/storage/lock.ts';
 import { readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LaunchedNode, type ProcessExit, stopChildren } from './launch.ts';
-import { findNodeProcess } from './node-process.ts';
+import { listLiveNodes } from './node-process.ts';
 import { type OutputLine, OutputTailer, tailOutputs } from './output.ts';
 import { stopNodes } from './stop-nodes.ts';
 
@@ -37,10 +37,10 @@ export async function superviseCluster(
   let lastRunning: readonly ClusterNode[] = cluster.nodes;
   try {
     while (!stopSignal.aborted) {
-      const { nodes } = (await readCluster(cluster.dir)) ?? cluster;
-      for (const { name, outputPath } of nodes) if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
-      const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
-      const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
+      const current = (await readCluster(cluster.dir)) ?? cluster;
+      for (const { name, outputPath } of current.nodes)
+        if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
+      const running = await listLiveNodes(current);
       if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);
       lastRunning = running;
       await sleep(POLL_MS, stopSignal);
