@@ -2,7 +2,7 @@ import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { findNodeStateSinceMs } from './timeline/phase.ts';
-import { SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
+import { findLaneNode, SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
 
 /** More events are retained than shown, to recognize an old event that a node reports again. */
 const RETAINED_EVENTS_MAX = 1_000;
@@ -32,9 +32,7 @@ export class ClusterEventHistory {
 
   /** Records what only an observer can see: a node went down, was paused, or stopped or resumed responding. */
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
-    const previousNode = this.#previousOverview?.nodes.find(({ id, url }) =>
-      node.id === null ? url === node.url : id === node.id,
-    );
+    const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode === undefined || previousNode.state === node.state) return;
     const message = describeStateChange(previousNode, node);
     if (message === undefined) return;

@@ -12,10 +12,10 @@ import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
   buildObservation,
   estimateClockOffset,
+  listStatuses,
   type Observation,
   type ObservationContext,
   type PeerProbe,
-  type ProbeFailure,
   type ProbeResult,
 } from '../health/observation.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -87,8 +87,7 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
       const problems = problemDebouncer.update(overview.problems, polledAtMs);
       // Take the history from the timeline built here: a node loses its own history when it exits.
       yield { ...overview, problems, history: computeLastMinuteHistory(timeline, overview) };
-      const sleepMs = Math.max(0, intervalMs - (performance.now() - polledAtMs));
-      await sleep(sleepMs, signal);
+      await sleep(polledAtMs + intervalMs - performance.now(), signal);
     }
   } finally {
     poller.close();
@@ -134,26 +133,21 @@ class NativeClusterPoller implements ClusterPoller {
     }
     const firstView = await this.#observeDirectly(waitMs);
     const hasLeader = firstView.observation.leader !== null;
-    const {
-      results,
-      context,
-      observation: directObservation,
-    } = hasLeader ? firstView : await this.#reprobeResponsiveNodes(firstView);
-    this.#throwIfForbidden(results);
-    const peerProbes = await this.#probePeers(planPeerProbes(directObservation), waitMs);
-    const lastErrors = await this.#readLastErrors(directObservation);
-    return buildObservation(results, { ...context, peerProbes, lastErrors }, directObservation.atMs);
+    const { results, context, observation } = hasLeader ? firstView : await this.#reprobeResponsiveNodes(firstView);
+    throwIfForbidden(results);
+    const peerProbes = await this.#probePeers(planPeerProbes(observation), waitMs);
+    const lastErrors = await this.#readLastErrors(observation);
+    return buildObservation(results, { ...context, peerProbes, lastErrors }, observation.atMs);
   }
 
   /** Probes the configured servers, and then the other members that they report. */
   async #observeDirectly(waitMs: number): Promise<DirectView> {
     const { servers } = this.#options;
     await this.#probeAll(servers, waitMs);
-    const memberUrls = this.#listMemberUrls();
-    await this.#probeAll(
-      memberUrls.filter((url) => !servers.includes(url)),
-      waitMs,
-    );
+    const members = listStatuses(this.#responses.listLastResponses()).flatMap((status) => status.members);
+    const memberUrls = [...new Set(members.flatMap(({ url }) => url ?? []))];
+    const discoveredUrls = memberUrls.filter((url) => !servers.includes(url));
+    await this.#probeAll(discoveredUrls, waitMs);
     // Forget addresses that no node lists any more: their nodes were removed.
     this.#responses.retainOnly([...servers, ...memberUrls]);
     return this.#buildDirectView();
@@ -161,12 +155,8 @@ class NativeClusterPoller implements ClusterPoller {
 
   /** Probes again: a leader may have been elected while this poll waited for the old leader to time out. */
   async #reprobeResponsiveNodes({ observation }: DirectView): Promise<DirectView> {
-    const responding = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
-    await this.#probeAll(
-      responding.map(({ url }) => url),
-      POLL_WAIT_MS,
-      performance.now(),
-    );
+    const urls = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined).map(({ url }) => url);
+    await this.#probeAll(urls, POLL_WAIT_MS, performance.now());
     return this.#buildDirectView();
   }
 
@@ -188,13 +178,6 @@ class NativeClusterPoller implements ClusterPoller {
 
   close(): void {
     this.#probeClient.close();
-  }
-
-  /** Throws if no node accepts this client, because the state of the cluster is then unknown. */
-  #throwIfForbidden(results: readonly ProbeResult[]): void {
-    const forbidden = results.find(({ response }) => response.type === 'forbidden')?.response;
-    const hasNoReports = !results.some(({ response }) => response.type === 'report');
-    if (forbidden !== undefined && 'error' in forbidden && hasNoReports) throw forbidden.error;
   }
 
   /** Probes the nodes that have not responded since `freshSinceMs`, and waits for them for up to `waitMs`. */
@@ -219,9 +202,7 @@ class NativeClusterPoller implements ClusterPoller {
     const node = this.#options.localCluster?.nodes.find((each) => each.url === url);
     // Check for a pause before probing, but report it only if the probe fails too. Some tools limit CPU time by
     // pausing a process repeatedly, and such a process still responds.
-    const processBeforeProbe = node && (await findNodeProcess(node).catch(toRaftError));
-    const isPaused =
-      processBeforeProbe !== undefined && 'state' in processBeforeProbe && processBeforeProbe.state === 'paused';
+    const isPaused = node && (await findNodeProcess(node).catch(() => undefined))?.state === 'paused';
     const sentAtMs = performance.now();
     const response = await this.#probeClient.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (response.type === 'report') {
@@ -248,8 +229,7 @@ class NativeClusterPoller implements ClusterPoller {
     // The node listens at a new address. Its own report shows which members know that address.
     const responseAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (responseAtNewUrl.type === 'report') return { url: nodeProcess.url, response: responseAtNewUrl };
-    const movedFailure: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
-    return { url, response: movedFailure };
+    return { url, response: { type: 'refused', reason: `it listens at ${nodeProcess.url} now` } };
   }
 
   /** Asks nodes to probe each other, and drops the results of earlier probes that are no longer needed. */
@@ -278,12 +258,10 @@ class NativeClusterPoller implements ClusterPoller {
     }
     return errors;
   }
+}
 
-  #listMemberUrls(): readonly string[] {
-    const reports = this.#responses
-      .listLastResponses()
-      .flatMap(({ response }) => (response.type === 'report' ? response.report : []));
-    const members = reports.flatMap(({ status }) => status.members);
-    return [...new Set(members.flatMap(({ url }) => url ?? []))];
-  }
+/** Throws if no node accepts this client, because the state of the cluster is then unknown. */
+function throwIfForbidden(results: readonly ProbeResult[]): void {
+  const forbidden = results.find(({ response }) => response.type === 'forbidden')?.response;
+  if (forbidden !== undefined && 'error' in forbidden && listStatuses(results).length === 0) throw forbidden.error;
 }

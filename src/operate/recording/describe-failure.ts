@@ -1,12 +1,8 @@
 import { formatDuration } from '../../lib/text/format.ts';
+import { joinWithAnd } from '../health/finding.ts';
+import type { TimeSpan } from '../health/leaderships.ts';
 import type { NodeFailure } from './failures.ts';
-import {
-  type LeadershipPeriod,
-  NOTICEABLE_GAP_MS,
-  overlaps,
-  type TimeSpan,
-  type WriteInterruptions,
-} from './interruptions.ts';
+import { type LeadershipPeriod, NOTICEABLE_GAP_MS, overlaps, type WriteInterruptions } from './interruptions.ts';
 
 /** An interval between two leaders or, if both are undefined, one in which a sitting leader refused writes. */
 export interface ServiceGap extends TimeSpan {
@@ -79,10 +75,6 @@ function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruption
   if (interruption !== undefined)
     return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
-}
-
-export function joinWithAnd(names: readonly string[]): string {
-  return [names.slice(0, -1).join(', '), names.at(-1)].filter((part) => part !== '').join(' and ');
 }
 
 /** Formats a duration for a sentence, with one decimal below ten seconds. */

@@ -2,9 +2,10 @@
 // of periods, each in one phase, such as leader, follower or down.
 
 import { getNodeLabel } from '../health/describe-overview.ts';
+import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../monitor/timeline/phase.ts';
-import type { Lane, Period } from '../monitor/timeline/timeline.ts';
+import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
+import type { Lane } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
 
 export type OutagePhase = Exclude<Phase, 'leader' | 'follower'>;
@@ -21,15 +22,8 @@ export interface NodeFailure {
   readonly otherSideCount: number;
 }
 
-/** From the first to the last poll (Unix times) in which some running nodes could not reach the others. */
-interface Partition {
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** Names of the nodes outside the largest group. */
-  readonly names: readonly string[];
-  /** Number of nodes in the largest group. */
-  readonly otherSideCount: number;
-}
+/** From the first to the last poll in which some running nodes (`names`) could not reach the largest group. */
+type Partition = TimeSpan & Pick<NodeFailure, 'names' | 'otherSideCount'>;
 
 export function isOutagePhase(phase: Phase): phase is OutagePhase {
   return phase !== 'leader' && phase !== 'follower';
@@ -41,12 +35,7 @@ export function findNodeFailures(
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],
 ): readonly NodeFailure[] {
-  const outages = lanes.flatMap((lane) =>
-    findOutages(
-      lane,
-      leaderships.filter(({ name }) => name !== lane.name),
-    ),
-  );
+  const outages = lanes.flatMap((lane) => findOutages(lane, leaderships));
   const noContactOutages = outages.filter(({ reason }) => reason === 'no-contact');
   const recordingEndMs = overviews.at(-1)?.atMs ?? 0;
   const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, otherSideCount }): NodeFailure => {
@@ -85,9 +74,10 @@ export function findNodeFailures(
 }
 
 /** Returns the intervals in which one node was out of service, each as a failure with a single name. */
-function findOutages({ name, periods }: Lane, otherLeaderships: readonly LeadershipPeriod[]): readonly NodeFailure[] {
+function findOutages({ name, periods }: Lane, leaderships: readonly LeadershipPeriod[]): readonly NodeFailure[] {
+  const otherLeaderships = leaderships.filter((leadership) => leadership.name !== name);
   // A streak is a run of consecutive outage periods. `no-contact` periods form streaks of their own.
-  const streaks: (Period & { readonly phase: OutagePhase })[][] = [];
+  const streaks: (PhasePeriod & { readonly phase: OutagePhase })[][] = [];
   for (const [i, period] of periods.entries()) {
     const { phase } = period;
     if (!isOutagePhase(phase)) continue;
@@ -121,10 +111,7 @@ const CONTACT_LOSS_MS_MIN = 2_000;
 const LEADER_REPORT_LAG_MS = 1_000;
 
 /** Whether one leadership covers over half of the interval or, if there are several, outlasts an election. */
-function hadLeaderDuring(
-  leaderships: readonly LeadershipPeriod[],
-  { fromMs, toMs }: Pick<Period, 'fromMs' | 'toMs'>,
-): boolean {
+function hadLeaderDuring(leaderships: readonly LeadershipPeriod[], { fromMs, toMs }: TimeSpan): boolean {
   const overlapping = leaderships.filter(
     (leadership) => leadership.fromMs <= toMs + LEADER_REPORT_LAG_MS && leadership.toMs >= fromMs,
   );

@@ -5,7 +5,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
 import { getField } from '../../net/http/json.ts';
 import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
+import { HISTORY_SECONDS } from '../monitor/timeline/cells.ts';
 import { applyJsonDelta, computeJsonDelta, type Json } from './json-delta.ts';
 
 /** The first line of a recording. */
@@ -20,8 +21,6 @@ export interface RecordingHeader {
 
 const FORMAT_NAME = 'raft-recording';
 const FORMAT_VERSION = 1;
-
-const HISTORY_SECONDS = 60;
 
 export function encodeRecordingHeader(header: RecordingHeader): string {
   return toJsonLine({ format: FORMAT_NAME, formatVersion: FORMAT_VERSION, ...header });
@@ -55,10 +54,8 @@ export class OverviewEncoder {
     if (previous === undefined) return toJsonLine(overview);
     const delta = computeJsonDelta(omitEventsAndHistory(previous), omitEventsAndHistory(overview));
     if (delta === undefined) return toJsonLine(overview);
-    const [previousEventKeys, currentEventKeys] = [
-      new Set(previous.events.map(toEventKey)),
-      new Set(overview.events.map(toEventKey)),
-    ];
+    const previousEventKeys = new Set(previous.events.map(toEventKey));
+    const currentEventKeys = new Set(overview.events.map(toEventKey));
     const oldestEventAtMs = overview.events.at(-1)?.atMs ?? 0;
     // If an earlier event was revised or retracted, `areAllEvents` makes the decoder replace its whole list.
     const wereEventsRevised = previous.events.some(
@@ -160,7 +157,7 @@ function countSecondsBetween(previous: ClusterOverview, { atMs }: ClusterOvervie
   return Math.min(HISTORY_SECONDS, Math.max(0, seconds));
 }
 
-function toEventKey(event: ClusterOverview['events'][number]): string {
+function toEventKey(event: ClusterEvent): string {
   return JSON.stringify(event);
 }
 

@@ -1,14 +1,9 @@
 // Finds the intervals of a recording in which the cluster could not accept writes.
 
+import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../monitor/timeline/phase.ts';
-import type { Lane, Period } from '../monitor/timeline/timeline.ts';
-
-/** An interval between two Unix times. */
-export interface TimeSpan {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
+import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
+import type { Lane } from '../monitor/timeline/timeline.ts';
 
 /** When writes were refused, and when their availability is unknown. At all other times, they were accepted. */
 export interface WriteInterruptions {
@@ -16,7 +11,7 @@ export interface WriteInterruptions {
   readonly unknownSpans: readonly TimeSpan[];
 }
 
-export interface LeadershipPeriod extends Period {
+export interface LeadershipPeriod extends PhasePeriod {
   readonly name: string;
   /** The node's next state, such as follower or down. Undefined if it still led when the recording ended. */
   readonly nextPhase: Phase | undefined;

@@ -1,7 +1,8 @@
+import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
-import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
+import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /** Builds each node's periods and the write throughput from the first overview on, corrected with hindsight. */
 export function buildRecordedTimeline(
@@ -11,7 +12,7 @@ export function buildRecordedTimeline(
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const recordingStartMs = overviews[0]?.atMs ?? 0;
-  const endsAfterStart = ({ toMs }: Period | ThroughputStep) => toMs > recordingStartMs;
+  const endsAfterStart = ({ toMs }: TimeSpan) => toMs > recordingStartMs;
   const lanes = timeline.lanes.map((lane) => {
     const periods = lane.periods
       .filter(endsAfterStart)
@@ -22,10 +23,10 @@ export function buildRecordedTimeline(
 }
 
 /** Merges a brief unresponsive period into the down or paused period that follows it. */
-function absorbBriefSilences(periods: readonly Period[]): readonly Period[] {
+function absorbBriefSilences(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
   return periods.flatMap((period, i) => {
     const [previous, next] = [periods[i - 1], periods[i + 1]];
-    const isBriefSilence = ({ fromMs, toMs, phase }: Period) =>
+    const isBriefSilence = ({ fromMs, toMs, phase }: PhasePeriod) =>
       phase === 'silent' && toMs - fromMs < SILENCE_BEFORE_DOWN_MS;
     if (next !== undefined && isBriefSilence(period) && isDownOrPaused(next.phase)) return [];
     return previous !== undefined && isBriefSilence(previous) && isDownOrPaused(period.phase)
@@ -40,14 +41,15 @@ function isDownOrPaused(phase: Phase): boolean {
 
 /** Corrects when each outage of a node started, using the time at which the next leader last heard from that node. */
 function refineOutageStarts(
-  periods: readonly Period[],
-  { id, url }: Lane,
+  periods: readonly PhasePeriod[],
+  lane: Lane,
   overviews: readonly ClusterOverview[],
-): readonly Period[] {
+): readonly PhasePeriod[] {
   const startTimes = periods.map((period) => {
     if (!isDownOrPaused(period.phase) && period.phase !== 'silent') return period.fromMs;
-    const samples = overviews.flatMap(({ atMs, nodes }) => {
-      const node = nodes.find((each) => (id === null ? each.url === url : each.id === id));
+    const samples = overviews.flatMap((overview) => {
+      const { atMs } = overview;
+      const node = findLaneNode(overview, lane);
       const isInPeriod = atMs > period.fromMs && atMs <= period.toMs && node !== undefined && node.state !== 'running';
       return isInPeriod ? [{ atMs, lastContactMs: node.lastContactMs }] : [];
     });

@@ -5,6 +5,8 @@ import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
+import { joinWithAnd } from '../health/finding.ts';
+import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
@@ -12,7 +14,6 @@ import {
   describeNodeFailure,
   describeUnexplainedGap,
   formatPreciseDuration,
-  joinWithAnd,
   type ServiceGap,
 } from './describe-failure.ts';
 import { findNodeFailures, isOutagePhase, type NodeFailure, type OutagePhase } from './failures.ts';
@@ -22,7 +23,6 @@ import {
   findWriteInterruptions,
   type LeadershipPeriod,
   overlaps,
-  type TimeSpan,
   type WriteInterruptions,
 } from './interruptions.ts';
 
@@ -111,29 +111,20 @@ function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): 
 function describeStart(first: ClusterOverview): NarrativeEvent {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
   const leaderSentence = leader === undefined ? 'No node leads.' : `${getNodeLabel(leader)} leads.`;
-  const text = [
-    `The recording of ${pluralize(first.nodes.length, 'node')} begins.`,
-    leaderSentence,
-    ...describeOutages(first),
-  ];
-  return { atMs: first.atMs, text: text.join(' ') };
+  const opening = `The recording of ${pluralize(first.nodes.length, 'node')} begins.`;
+  return { atMs: first.atMs, text: [opening, leaderSentence, ...describeOutages(first)].join(' ') };
 }
 
 function describeEnd(last: ClusterOverview): NarrativeEvent {
   const { atMs, nodes } = last;
   const outageSentences = describeOutages(last);
   const laggingNodes = nodes.filter((node) => !isOutagePhase(classifyPhase(node, last)) && isBehind(node));
-  const allRunning = `All ${pluralize(nodes.length, 'node')} run`;
-  const dataSentences =
-    laggingNodes.length > 0
-      ? [`${joinWithAnd(laggingNodes.map(getNodeLabel))} did not have the latest data yet.`]
-      : outageSentences.length === 0
-        ? [`${allRunning} and have the latest data.`]
-        : [];
-  return {
-    atMs,
-    text: ['The recording ends.', ...outageSentences, ...dataSentences, describeWriteAvailability(last)].join(' '),
-  };
+  const sentences = ['The recording ends.', ...outageSentences];
+  if (laggingNodes.length > 0)
+    sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} did not have the latest data yet.`);
+  else if (outageSentences.length === 0)
+    sentences.push(`All ${pluralize(nodes.length, 'node')} run and have the latest data.`);
+  return { atMs, text: [...sentences, describeWriteAvailability(last)].join(' ') };
 }
 
 /** The lag at which a follower counts as behind. Systems such as etcd report lag only in entries. */
@@ -212,30 +203,26 @@ function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly
 /** Summarizes a recording in a sentence or two, starting with whether writes were possible. */
 export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
   const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
-  const endMs = overviews.at(-1)?.atMs ?? 0;
-  const durationText = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
-  const refusedDurationsMs = refusedSpans.map(getDurationMs);
-  const longestRefusedMs = Math.max(0, ...refusedDurationsMs);
-  const totalRefusedMs = sum(refusedDurationsMs);
-  const leaderChangeCount = findLeadershipPeriods(lanes).length - 1;
-  const writesSentence =
-    refusedSpans.length > 0
-      ? `Nobody could write for ${formatPreciseDuration(totalRefusedMs)}${refusedSpans.length > 1 ? ` in total, at most ${formatPreciseDuration(longestRefusedMs)} at a time` : ''}.`
-      : unknownSpans.length > 0
-        ? `As far as is known, writes were always possible.`
-        : 'Writes were always possible.';
-  return [
-    writesSentence,
-    ...(unknownSpans.length > 0
-      ? [`For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, this is unknown.`]
-      : []),
-    ...(overviews.at(-1)?.writes === 'refused' ? ['At the end, nobody could write.'] : []),
-    leaderChangeCount < 0
-      ? `No node led in ${durationText}.`
-      : leaderChangeCount === 0
-        ? `The leader did not change in ${durationText}.`
-        : `The leader changed ${leaderChangeCount === 1 ? 'once' : pluralize(leaderChangeCount, 'time')} in ${durationText}.`,
-  ].join(' ');
+  const recordedMs = (overviews.at(-1)?.atMs ?? 0) - (overviews[0]?.atMs ?? 0);
+  const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0)];
+  if (unknownSpans.length > 0)
+    sentences.push(`For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, this is unknown.`);
+  if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, nobody could write.');
+  sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
+  return sentences.join(' ');
+}
+
+function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean): string {
+  if (durationsMs.length === 0)
+    return hasUnknownSpans ? 'As far as is known, writes were always possible.' : 'Writes were always possible.';
+  const longestNote = ` in total, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
+  return `Nobody could write for ${formatPreciseDuration(sum(durationsMs))}${durationsMs.length > 1 ? longestNote : ''}.`;
+}
+
+function describeLeaderChanges(leadershipCount: number): string {
+  if (leadershipCount === 0) return 'No node led';
+  if (leadershipCount === 1) return 'The leader did not change';
+  return `The leader changed ${leadershipCount === 2 ? 'once' : pluralize(leadershipCount - 1, 'time')}`;
 }
 
 function getDurationMs({ fromMs, toMs }: TimeSpan): number {

@@ -1,9 +1,10 @@
 // Resamples a timeline onto a grid of equally long cells, such as the columns of a chart.
 
 import { SECOND_MS } from '../../../lib/time.ts';
+import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
-import type { Phase } from './phase.ts';
-import type { Period, ThroughputStep, Timeline } from './timeline.ts';
+import type { Phase, PhasePeriod } from './phase.ts';
+import type { ThroughputStep, Timeline } from './timeline.ts';
 
 /** `count` consecutive cells of `cellMs` each, ending at `toMs`. */
 export interface TimeGrid {
@@ -50,7 +51,7 @@ const PHASES_BY_SEVERITY: readonly Phase[] = [
  * Returns a node's phase in each cell. Periods are rounded to cell boundaries, but each covers at least one cell. If
  * several share a cell, the most severe wins, so that a short failure stays visible on a long timeline.
  */
-export function computePhaseCells(periods: readonly Period[], grid: TimeGrid): readonly (Phase | undefined)[] {
+export function computePhaseCells(periods: readonly PhasePeriod[], grid: TimeGrid): readonly (Phase | undefined)[] {
   const { toMs, cellMs, count } = grid;
   const cells = Array.from({ length: count }, (): Phase | undefined => undefined);
   const getSeverityRank = (phase: Phase | undefined) =>
@@ -67,7 +68,7 @@ export function computePhaseCells(periods: readonly Period[], grid: TimeGrid): r
   return cells;
 }
 
-const HISTORY_SECONDS = 60;
+export const HISTORY_SECONDS = 60;
 
 export function computeLastMinuteHistory(
   { steps }: Timeline,
@@ -82,19 +83,14 @@ export function computeLastMinuteHistory(
   };
 }
 
-interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
 /** Drops the spans that end before the grid starts. The spans must be in time order. */
-function dropBeforeGrid<S extends Span>(spans: readonly S[], { toMs, cellMs, count }: TimeGrid): readonly S[] {
+function dropBeforeGrid<S extends TimeSpan>(spans: readonly S[], { toMs, cellMs, count }: TimeGrid): readonly S[] {
   const gridStartMs = toMs - cellMs * count;
   return spans.slice(spans.findLastIndex((span) => span.toMs <= gridStartMs) + 1);
 }
 
 function* splitAcrossCells(
-  { fromMs, toMs }: Span,
+  { fromMs, toMs }: TimeSpan,
   { toMs: gridEndMs, cellMs, count }: TimeGrid,
 ): Generator<{ readonly cell: number; readonly overlapMs: number }> {
   const gridStartMs = gridEndMs - cellMs * count;

@@ -1,5 +1,6 @@
 import { getNodeLabel } from '../../health/describe-overview.ts';
-import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
+import type { TimeSpan } from '../../health/leaderships.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
 
 /**
  * A node's state as seen from outside. `no-contact`: the node is running, but is neither the cluster's leader nor
@@ -7,10 +8,8 @@ import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
  */
 export type Phase = 'leader' | 'follower' | 'no-contact' | 'starting' | 'down' | 'paused' | 'silent';
 
-/** An interval during which a node stayed in one phase. Times are Unix times. */
-export interface PhasePeriod {
-  readonly fromMs: number;
-  readonly toMs: number;
+/** An interval during which a node stayed in one phase. */
+export interface PhasePeriod extends TimeSpan {
   readonly phase: Phase;
   readonly term: number | null;
 }
@@ -49,7 +48,7 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   const phase = classifyPhase(node, overview);
   const lastHeardAtMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;
   // Assume that an unresponsive node exited, or was partitioned, right after it was last heard from.
-  if (!isResponsivePhase(phase)) return pickLatest(lastHeardAtMs, node.answeredAtMs);
+  if (!isResponsivePhase(phase)) return maxOrNull(lastHeardAtMs, node.answeredAtMs);
   const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return leaderElectedAtMs;
   const lastPhaseEvent = overview.events.find((event) => event.node === getNodeLabel(node) && isPhaseChange(event));
@@ -65,10 +64,11 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   );
 }
 
-function isPhaseChange({ type, pausedMs }: ClusterOverview['events'][number]): boolean {
+function isPhaseChange({ type, pausedMs }: ClusterEvent): boolean {
   return type === 'started' || type === 'role' || pausedMs !== undefined;
 }
 
-function pickLatest(a: number | null, b: number | null): number | null {
+/** Returns the greater of the values that are known. */
+export function maxOrNull(a: number | null, b: number | null): number | null {
   return a === null || b === null ? (a ?? b) : Math.max(a, b);
 }

@@ -3,11 +3,17 @@
 
 import { SECOND_MS } from '../../../lib/time.ts';
 import { getNodeLabel } from '../../health/describe-overview.ts';
+import type { TimeSpan } from '../../health/leaderships.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
-import { classifyPhase, findNodeStateSinceMs, isResponsivePhase, type Phase, type PhasePeriod } from './phase.ts';
-
-export type { PhasePeriod as Period } from './phase.ts';
+import {
+  classifyPhase,
+  findNodeStateSinceMs,
+  isResponsivePhase,
+  maxOrNull,
+  type Phase,
+  type PhasePeriod,
+} from './phase.ts';
 
 /** One node's row in the timeline: its periods, oldest first. Nothing is known about times without a period. */
 export interface Lane {
@@ -15,6 +21,14 @@ export interface Lane {
   readonly id: string | null;
   readonly name: string;
   readonly periods: readonly PhasePeriod[];
+}
+
+/** Finds the node of a lane in one overview: by its id or, if that is unknown, by its address. */
+export function findLaneNode(
+  { nodes }: ClusterOverview,
+  { id, url }: Pick<Lane, 'id' | 'url'>,
+): NodeOverview | undefined {
+  return nodes.find((node) => (id === null ? node.url === url : node.id === id));
 }
 
 /** A gap between two overviews counts as unobserved if it is longer than this many polling intervals. */
@@ -47,9 +61,7 @@ const PHASES_BY_PRECEDENCE: readonly Phase[] = [
 ];
 
 /** The cluster's write rate and commit latency between two overviews. */
-export interface ThroughputStep {
-  readonly fromMs: number;
-  readonly toMs: number;
+export interface ThroughputStep extends TimeSpan {
   /** Derived from the growth of the commit index, which continues across leader changes. Null if no node reported it. */
   readonly writesPerSecond: number | null;
   readonly commitP99Ms: number | null;
@@ -277,9 +289,6 @@ function mergeSteps(a: ThroughputStep, b: ThroughputStep): ThroughputStep {
       a.writesPerSecond === null || b.writesPerSecond === null
         ? (a.writesPerSecond ?? b.writesPerSecond)
         : (a.writesPerSecond * aDurationMs + b.writesPerSecond * bDurationMs) / (aDurationMs + bDurationMs),
-    commitP99Ms:
-      a.commitP99Ms === null || b.commitP99Ms === null
-        ? (a.commitP99Ms ?? b.commitP99Ms)
-        : Math.max(a.commitP99Ms, b.commitP99Ms),
+    commitP99Ms: maxOrNull(a.commitP99Ms, b.commitP99Ms),
   };
 }

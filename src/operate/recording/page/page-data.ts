@@ -1,9 +1,11 @@
 import { SECOND_MS } from '../../../lib/time.ts';
+import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
+import { findLaneNode } from '../../monitor/timeline/timeline.ts';
 import type { RecordingHeader } from '../format.ts';
-import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
+import { findWriteInterruptions } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
 import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
 
@@ -90,8 +92,8 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
           ({ from, to }): PageBlockedLink => [findLanePosition(from), findLanePosition(to)],
         ),
       ),
-      lanes.map(({ id, url }) => {
-        const node = overview.nodes.find((each) => (id === null ? each.url === url : each.id === id));
+      lanes.map((lane) => {
+        const node = findLaneNode(overview, lane);
         const { term, commitIndex } = node ?? {};
         // An etcd member does not report entries beyond its commit index.
         const lastIndex = node?.lastIndex ?? commitIndex;
