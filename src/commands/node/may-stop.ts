@@ -52,7 +52,7 @@ A reservation ends when the node has started again and caught up, or its time is
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       canShareWith: () => flags.share,
-      onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`)),
+      onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`, process.stderr)),
     });
     const reservationNote =
       flags.reserve === undefined ? '' : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
