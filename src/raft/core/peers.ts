@@ -62,6 +62,7 @@ function createPeerProgress(state: CoreState): PeerProgress {
     flow: createFlowControl(),
     confirmedRequestId: 0,
     contactMs: null,
+    roundTripMs: Number.POSITIVE_INFINITY,
     lastSentMs: Number.NEGATIVE_INFINITY,
     pausedUntilMs: 0,
     readingSinceMs: null,

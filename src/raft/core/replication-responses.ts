@@ -33,6 +33,7 @@ export function receiveFollowerResponse(
   progress.flights.delete(requestId);
   // Use the time of sending: the peer is only known to have followed this leader at some point after it.
   progress.contactMs = Math.max(progress.contactMs ?? request.sentAtMs, request.sentAtMs);
+  progress.roundTripMs = state.nowMs - request.sentAtMs;
   updateFlowControl(
     progress.flow,
     { ...request, bytes: countDeliveredBytes(response, progress, request) },

@@ -10,6 +10,7 @@ import type { Draft } from './draft.ts';
 import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement } from './flow-control.ts';
 import { getTermAt, getWindowBatch, isInWindow } from './log.ts';
 import { hasRecentContact } from './peers.ts';
+import { isQuorum, isVoter } from './quorum.ts';
 import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';
 
 /** Keeps heartbeats to a hung peer from accumulating. Requests with entries are limited separately. */
@@ -61,17 +62,42 @@ function areStillInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
   return entries.every(({ index, term }) => index > log.baseIndex && getTermAt(log, index) === term);
 }
 
-/** Starts a read round: a response to any later request confirms that this node still leads (dissertation 6.4). */
+/**
+ * Starts a read round: a response to any later request confirms that this node still leads (dissertation 6.4). Only
+ * the fastest majority is asked. If one of them fails, the regular heartbeats to the others complete the round.
+ */
 export function sendReadHeartbeats(draft: Draft): void {
-  for (const [peer, progress] of draft.state.peers) sendHeartbeat(draft, peer, progress);
+  const { configuration, options, peers, nowMs } = draft.state;
+  const voters = [...peers].filter(([peer]) => isVoter(configuration, peer));
+  voters.sort(([, a], [, b]) => estimateResponseMs(a, nowMs) - estimateResponseMs(b, nowMs));
+  const responders = [options.id];
+  for (const [peer, progress] of voters) {
+    if (isQuorum(configuration, (id) => responders.includes(id))) return;
+    sendHeartbeat(draft, peer, progress);
+    if (Number.isFinite(estimateResponseMs(progress, nowMs))) responders.push(peer);
+  }
+}
+
+/** Returns the last round trip, or the age of an older unanswered request. Infinite if the peer may not respond. */
+function estimateResponseMs({ mode, flights, roundTripMs }: PeerProgress, nowMs: number): number {
+  if (mode === 'probe') return Number.POSITIVE_INFINITY;
+  const [oldest] = flights.values();
+  return Math.max(roundTripMs, nowMs - (oldest?.sentAtMs ?? nowMs));
 }
 
 /** Sends heartbeats to idle peers, so that they do not start an election (§5.2). */
 export function sendDueHeartbeats(draft: Draft): void {
   const { state } = draft;
   for (const [peer, progress] of state.peers) {
-    if (state.nowMs - progress.lastSentMs >= state.options.heartbeatMs) sendHeartbeat(draft, peer, progress);
+    if (state.nowMs >= computeHeartbeatDueMs(state, progress)) sendHeartbeat(draft, peer, progress);
   }
+}
+
+/** Heartbeats are less frequent if they carry no new commit index, and no read waits for them. */
+export function computeHeartbeatDueMs({ options, log, readRound }: CoreState, progress: PeerProgress): number {
+  const isIdle = progress.knownCommitIndex === log.lastIndex && readRound === null;
+  const idleIntervalMs = options.idleHeartbeatMs - progress.roundTripMs;
+  return progress.lastSentMs + Math.max(options.heartbeatMs, isIdle ? idleIntervalMs : 0);
 }
 
 /** Drops requests that timed out, so that others can be sent. */
@@ -107,6 +133,7 @@ export function retryLater(state: CoreState, progress: PeerProgress, request: In
 
 /** Moves nextIndex back to the first entry of a failed request, and returns the peer to `probe` mode. */
 function rewindProgress(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
+  progress.roundTripMs = Number.POSITIVE_INFINITY;
   if (request.isHeartbeat) return;
   restartFlowMeasurement(progress.flow, state.nowMs);
   progress.mode = 'probe';

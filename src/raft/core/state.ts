@@ -26,6 +26,8 @@ export interface CoreOptions {
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   readonly heartbeatMs: number;
+  /** A peer that is up to date gets a heartbeat, and answers it, within this time, if that is longer than `heartbeatMs`. */
+  readonly idleHeartbeatMs: number;
   /** A request without a response is dropped after this time. */
   readonly requestTimeoutMs: number;
   /** The maximum number of in-flight AppendEntries to one peer, not counting heartbeats. */
@@ -87,6 +89,8 @@ export interface PeerProgress {
   confirmedRequestId: number;
   /** When the latest answered request was sent; null if there is none, or after a pause of this process. */
   contactMs: number | null;
+  /** How long the latest response took; infinite before the first, and after a lost request. */
+  roundTripMs: number;
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;

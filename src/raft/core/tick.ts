@@ -6,7 +6,7 @@ import { campaign } from './election.ts';
 import { advanceMembershipChange } from './membership-change.ts';
 import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
 import { isQuorum } from './quorum.ts';
-import { expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
+import { computeHeartbeatDueMs, expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
 import { handOverLeadership, tickTransfer } from './transfer.ts';
@@ -22,6 +22,23 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
   }
   tickTransfer(draft);
   if (state.nowMs >= state.electionDeadlineMs) campaign(draft);
+}
+
+/**
+ * Returns how long the next tick may wait: half a heartbeat interval, or longer while nothing is in progress. Waking
+ * up is most of what an idle node costs. Any input may shorten the delay.
+ */
+export function computeTickDelayMs(state: CoreState): number {
+  const { options, leaderContactMs, nowMs } = state;
+  const regularDelayMs = options.heartbeatMs / 2;
+  if (state.commitIndex < state.log.lastIndex || state.transfer !== null || state.change !== null)
+    return regularDelayMs;
+  // A follower is back to regular ticks long before its election timeout, so that failover is not delayed.
+  let dueMs = (state.role === 'leader' ? nowMs : (leaderContactMs ?? -Infinity)) + options.electionTimeoutMsMin / 2;
+  if (state.role === 'leader')
+    for (const progress of state.peers.values()) dueMs = Math.min(dueMs, computeHeartbeatDueMs(state, progress));
+  // Timers may fire a millisecond early.
+  return Math.max(regularDelayMs, dueMs - nowMs + 1);
 }
 
 /** Resets all timers, so that a pause counts neither as contact with other nodes nor as their failure. */

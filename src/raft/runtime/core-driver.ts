@@ -3,6 +3,7 @@ import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage, Persist } fro
 import type { Input, LogRead, Proposal } from '../core/inputs.ts';
 import type { CoreState } from '../core/state.ts';
 import { step } from '../core/step.ts';
+import { computeTickDelayMs } from '../core/tick.ts';
 import type { Clock, LogStore } from '../ports.ts';
 import { createEffectsBatch, type EffectsBatch, mergeEffects, mergePersist } from './merge-effects.ts';
 import { Rounds } from './rounds.ts';
@@ -26,9 +27,10 @@ export interface DriverDeps {
   readonly store: LogStore;
   readonly clock: Clock;
   readonly recorder: StatsRecorder;
-  /** The interval of the timer that runs a pass even if there is no input. */
-  readonly tickMs: number;
 }
+
+/** The tick's timer is not set again to gain less than this. */
+const TICK_TOLERANCE_MS = 1;
 
 /** The data for the next disk write, and the messages that wait for it. Both grow during the current write. */
 interface NextWrite {
@@ -48,7 +50,6 @@ export class CoreDriver {
   readonly #clock: Clock;
   readonly #recorder: StatsRecorder;
   readonly #handlers: DriverHandlers;
-  readonly #tickMs: number;
   readonly #rounds: Rounds;
   #inputs: Input[] = [];
   #proposals: Proposal[] = [];
@@ -56,6 +57,8 @@ export class CoreDriver {
   #isPassScheduled = false;
   #isStopped = false;
   #lastPassAtMs: number;
+  /** When the tick's timer fires. Until `start`, the initial value keeps it from being set. */
+  #tickDueAtMs = Number.NEGATIVE_INFINITY;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
   #currentWrite: Promise<void> | null = null;
@@ -65,7 +68,6 @@ export class CoreDriver {
     this.#store = deps.store;
     this.#clock = deps.clock;
     this.#recorder = deps.recorder;
-    this.#tickMs = deps.tickMs;
     this.#handlers = handlers;
     this.#lastPassAtMs = deps.clock.nowMs();
     this.#rounds = new Rounds(deps.core, deps.clock, () => this.#schedulePass());
@@ -73,7 +75,8 @@ export class CoreDriver {
 
   start(): void {
     this.#lastPassAtMs = this.#clock.nowMs();
-    this.#scheduleTick();
+    this.#tickDueAtMs = Number.POSITIVE_INFINITY;
+    this.#scheduleTick(this.#lastPassAtMs);
   }
 
   /** Stops accepting input. Resolves when the current write has finished, or after `waitMs`, because a disk may hang. */
@@ -109,12 +112,21 @@ export class CoreDriver {
     this.#schedulePass();
   }
 
-  #scheduleTick(): void {
-    const dueAtMs = this.#clock.nowMs() + this.#tickMs;
-    this.#cancelTick = this.#clock.after(this.#tickMs, () => {
-      this.#recorder.recordTick(this.#clock.nowMs() - dueAtMs, this.#core.log.lastIndex);
+  /** Whether the core has yet to see this read. */
+  isReadQueued(readId: number): boolean {
+    return readId >= (this.#readIds[0] ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Sets the timer that runs a pass even if there is no input, unless it already fires soon enough. */
+  #scheduleTick(nowMs: number): void {
+    const delayMs = computeTickDelayMs(this.#core);
+    if (this.#tickDueAtMs <= nowMs + delayMs + TICK_TOLERANCE_MS) return;
+    this.#cancelTick();
+    this.#tickDueAtMs = nowMs + delayMs;
+    this.#cancelTick = this.#clock.after(delayMs, () => {
+      this.#recorder.recordTick(this.#clock.nowMs() - this.#tickDueAtMs, this.#core.log.lastIndex);
+      this.#tickDueAtMs = Number.POSITIVE_INFINITY;
       this.#runPass({ isTick: true });
-      if (!this.#isStopped) this.#scheduleTick();
     });
   }
 
@@ -132,6 +144,7 @@ export class CoreDriver {
     if (this.#isStopped) return;
     try {
       this.#stepAll(isTick);
+      if (!this.#isStopped) this.#scheduleTick(this.#lastPassAtMs);
     } catch (error) {
       this.#fail(toRaftError(error));
     }

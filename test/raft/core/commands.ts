@@ -24,7 +24,7 @@ import {
 /**
  * The language of the transcripts. A command is a word and its arguments; what it prints is what the cores did.
  *
- *   nodes ID… [in-flight=N] [entries=N] [window=BYTES] [spare=ID,…]
+ *   nodes ID… [in-flight=N] [idle-heartbeat=MS] [entries=N] [window=BYTES] [spare=ID,…]
  *        [hints=yes]                  a fresh cluster; spare nodes are no
  *                                     members, and know none; with hints they remember what is committed
  *   tick ID MS [UNAPPLIED]            time passes on one node, in one piece; so many entries are not applied there
@@ -85,6 +85,7 @@ export class Interpreter {
     return new Sandbox({
       ids: args.filter((arg) => !arg.includes('=')).map(sandboxId),
       spare: options.get('spare')?.split(',').map(sandboxId) ?? [],
+      idleHeartbeatMs: Number(options.get('idle-heartbeat') ?? 0),
       appendsInFlightMax: Number(options.get('in-flight') ?? 1),
       windowBytesMax: Number(options.get('window') ?? 1024 * 1024),
       appendEntriesMax: Number(options.get('entries') ?? 10),

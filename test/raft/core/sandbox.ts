@@ -70,6 +70,7 @@ export interface SandboxOptions {
   /** Nodes that are made to join: they begin with no members at all. */
   readonly spare: readonly NodeId[];
   readonly appendsInFlightMax: number;
+  readonly idleHeartbeatMs: number;
   readonly windowBytesMax: number;
   readonly appendEntriesMax: number;
   /** Whether a node that starts again knows what it knew to be committed; else it knows of nothing. */
@@ -368,6 +369,7 @@ export class Sandbox {
         electionTimeoutMsMin: ELECTION_TIMEOUT_MS_MIN,
         electionTimeoutMsMax: 200,
         heartbeatMs: 10,
+        idleHeartbeatMs: this.#options.idleHeartbeatMs,
         requestTimeoutMs: 150,
         appendsInFlightMax,
         firstRequestId: 1 + (runs - 1) * REQUEST_IDS_PER_RUN,

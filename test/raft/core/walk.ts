@@ -82,6 +82,7 @@ function createWorld(seed: number, note: (line: string) => void): World {
   const box = new Sandbox({
     ids: initial,
     spare,
+    idleHeartbeatMs: 25,
     appendsInFlightMax: nextInteger(prng, 1, 3),
     windowBytesMax: nextChance(prng, 0.5) ? 1 : 1024 * 1024,
     appendEntriesMax: pick(prng, [1, 1, 2, 4]),

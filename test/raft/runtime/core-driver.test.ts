@@ -216,7 +216,6 @@ class SlowNode {
         store,
         clock,
         recorder: new StatsRecorder(clock, () => null),
-        tickMs: HEARTBEAT_MS,
       },
       {
         send: ({ to, requestId, message }) => {

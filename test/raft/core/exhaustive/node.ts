@@ -29,6 +29,7 @@ const OPTIONS = {
   electionTimeoutMsMin: 100,
   electionTimeoutMsMax: 100,
   heartbeatMs: 10,
+  idleHeartbeatMs: 0,
   requestTimeoutMs: 100,
   appendsInFlightMax: 2,
   limits: {
