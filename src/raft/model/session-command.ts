@@ -1,7 +1,7 @@
 // Encodes the commands of a client session, which lets the state machine apply a retried command exactly once.
 
 import { assert } from '../../lib/assert.ts';
-import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
+import { allocateUnsafe, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { getWallTime, setWallTime, TIMESTAMP_BYTES } from '../../lib/time.ts';
 import { parseSessionId, type SessionId } from './brands.ts';
@@ -42,23 +42,20 @@ const TIME_OFFSET = 41;
 const COMMAND_OFFSET = TIME_OFFSET + TIMESTAMP_BYTES;
 
 const SESSION_ID_BYTES = 16;
-const HEX_RADIX = 16;
-const BYTE_TO_HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(HEX_RADIX).padStart(2, '0'),
-);
 
 export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint8Array {
   const problem = validateSessionPlace(place);
   assert(problem === undefined, `Not a place in a session: ${problem}`);
   assert(command.length > 0, 'An empty command was put into a session');
-  const header = new Uint8Array(COMMAND_OFFSET);
-  header[0] = VERSION;
-  header.set(encodeSessionId(place.session), SESSION_ID_OFFSET);
-  setUint64(header, SEQUENCE_OFFSET, place.sequence);
-  setUint64(header, ACKNOWLEDGED_BELOW_OFFSET, place.acknowledgedBelow);
-  setUint64(header, OPENED_AT_OFFSET, place.openedAt);
-  setWallTime(header, TIME_OFFSET, timeMs);
-  return concatBytes([header, command]);
+  const body = allocateUnsafe(COMMAND_OFFSET + command.length);
+  body[0] = VERSION;
+  body.set(encodeSessionId(place.session), SESSION_ID_OFFSET);
+  setUint64(body, SEQUENCE_OFFSET, place.sequence);
+  setUint64(body, ACKNOWLEDGED_BELOW_OFFSET, place.acknowledgedBelow);
+  setUint64(body, OPENED_AT_OFFSET, place.openedAt);
+  setWallTime(body, TIME_OFFSET, timeMs);
+  body.set(command, COMMAND_OFFSET);
+  return body;
 }
 
 /** Decodes the body of a `session` entry; undefined if it is invalid, which this version never writes. */
@@ -89,18 +86,12 @@ export function validateSessionPlace(place: SessionPlace): string | undefined {
 }
 
 export function encodeSessionId(session: SessionId): Uint8Array {
-  const bytes = new Uint8Array(SESSION_ID_BYTES);
-  for (let i = 0; i < SESSION_ID_BYTES; i++) bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
-  return bytes;
+  return Buffer.from(session, 'hex');
 }
 
 export function decodeSessionId(bytes: Uint8Array): SessionId {
-  assert(bytes.length === SESSION_ID_BYTES, `A session id has ${SESSION_ID_BYTES} bytes, not ${bytes.length}`);
-  let digits = '';
-  for (const byte of bytes) digits += BYTE_TO_HEX[byte] ?? '';
-  const session = parseSessionId(digits);
-  assert(session !== undefined, `Not the bytes of a session id: ${digits}`);
-  return session;
+  assert(bytes.length === SESSION_ID_BYTES, 'A session id has another length:', bytes.length);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex') as SessionId;
 }
 
 function isInIndexRange(value: number): boolean {
