@@ -35,9 +35,11 @@ import type {
   ServiceStatus,
   StateSnapshot,
   TransferResult,
+  TypedQuery,
   UpgradeResult,
   Watch,
 } from './service.ts';
+import { READ_TYPED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
@@ -160,6 +162,11 @@ export class Server implements RaftService {
 
   async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
     return await this.#requireRunning().machineService.query(query, consistency, options);
+  }
+
+  /** Called by the HTTP routes, not by programs. */
+  [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result> {
+    return this.#requireRunning().requests.readTyped(query, options);
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {

@@ -8,7 +8,7 @@ import type { PeerAddress } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
 import type { SessionPlace } from './model/session-command.ts';
 import type { SnapshotInfo } from './model/snapshot.ts';
-import type { Change, ChangeSelector } from './state-machine.ts';
+import type { Change, ChangeSelector, StateMachine } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
 /** How fresh the result of a query must be. */
@@ -43,6 +43,16 @@ export interface QueryOptions extends RequestOptions {
   readonly isReadOnly?: boolean;
 }
 
+/** A query that the leader runs on its state machine directly. Other nodes forward it as bytes. */
+export interface TypedQuery<Result> {
+  readonly run: (machine: StateMachine) => Result;
+  readonly encode: () => Uint8Array;
+  readonly decode: (response: Uint8Array) => Result;
+}
+
+/** The key of a method that only this package calls. */
+export const READ_TYPED = Symbol('read typed');
+
 /** The interface of a running node, which `Server` implements. */
 export interface RaftService {
   readonly id: NodeId;
@@ -65,6 +75,8 @@ export interface RaftService {
   commands(commands: readonly ClientCommand[], options?: RequestOptions): AsyncIterable<CommandResult>;
   /** Queries the state machine without writing to the log. */
   query(query: Uint8Array, consistency: Consistency, options?: QueryOptions): Promise<Uint8Array>;
+  /** A linearizable `query`, which saves the leader from encoding and parsing. */
+  [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result>;
   /**
    * Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). A node
    * that has applied this index can serve a linearizable read. Errors: `no-leader`, `unreachable`.

@@ -55,8 +55,8 @@ function listUnexportedTypes(): readonly string[] {
   const visit = (node: ts.Node, owner: ts.Symbol): void => {
     if (OPAQUE_TYPES.has(owner.name)) return;
     if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) return;
-    // The symbol is not exported, so users cannot call this method.
-    if (ts.isClassElement(node) && node.name?.getText() === '[ATTACH]') return;
+    // These symbols are not exported, so users cannot call the methods.
+    if (ts.isClassElement(node) && ['[ATTACH]', '[READ_TYPED]'].includes(node.name?.getText() ?? '')) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     const type = symbol && resolve(symbol);
     if (type !== undefined && isOurNamedType(type) && !reached.has(type)) {

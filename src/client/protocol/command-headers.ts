@@ -3,7 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
-import { HEADERS } from '../../net/http/paths.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import { isValidCallerName } from '../../net/tls/roles.ts';
 import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
 import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
@@ -40,6 +40,15 @@ export function parseSessionHeaders(headers: IncomingHttpHeaders): SessionPlace 
   const problem = validateSessionPlace(place);
   if (problem !== undefined) throw createSessionHeaderError(problem);
   return place;
+}
+
+/** Like `parseSessionHeaders`, but also throws if there are none. */
+export function requireSessionHeaders(headers: IncomingHttpHeaders): SessionPlace {
+  const place = parseSessionHeaders(headers);
+  if (place !== undefined) return place;
+  throw new RaftError('bad-request', 'The session headers of the command are missing.', {
+    suggestions: [`Send a command without a session to ${PATHS.command}.`],
+  });
 }
 
 function requireIntegerHeader(headers: IncomingHttpHeaders, name: string): number {

@@ -4,9 +4,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { EMPTY_BYTES } from '../../lib/bytes.ts';
+import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import type { Caller } from '../tls/roles.ts';
-import type { FastPathRoute, RouteResponse } from './route.ts';
+import type { FastPathRequest, FastPathRoute, RouteResponse } from './route.ts';
 
 /** Requests with a longer head fall back to `node:http`. */
 const HEAD_BYTES_MAX = 4 * 1024;
@@ -17,6 +17,7 @@ const HEAD_END = Buffer.from('\r\n\r\n');
 const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
   'connection',
   'expect',
+  'if-none-match',
   'origin',
   'te',
   'trailer',
@@ -26,12 +27,14 @@ const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
 ]);
 
 export interface FastPathCallbacks {
-  /** Returns the route for a path, or undefined if `node:http` must serve it. */
-  findRoute(path: string): FastPathRoute | undefined;
+  /** Returns undefined if `node:http` must serve the request. */
+  findRoute(method: string, path: string): FastPathRoute | undefined;
+  /** Returns the header lines that identify the node. Every response has them, except that to a POST. */
+  getIdentityLines(): string;
   authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
-  /** Called when a request has arrived. */
-  onBusy(socket: Socket): void;
+  /** Called when a request has arrived. It calls `serve` at once or soon. */
+  onRequest(socket: Socket, serve: () => void): void;
   /** Called when the connection is ready for the next request. */
   onIdle(socket: Socket): void;
   /** Called when a response fills the socket's buffer. `onIdle` follows, unless the client reads too slowly. */
@@ -40,18 +43,24 @@ export interface FastPathCallbacks {
   fallBackToNodeHttp(socket: Socket, bytes: Uint8Array): void;
 }
 
-/** A parsed request line and headers. It is cached, because it is usually identical for all requests of a connection. */
-interface RequestHead {
-  /** The raw head, including the empty line that ends it. */
-  readonly bytes: Buffer;
-  readonly route: FastPathRoute;
+/** The parsed header lines of a request. */
+interface HeaderBlock {
+  readonly text: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly bodyBytes: number;
 }
 
+/** A parsed head. It is cached, because the requests of a connection usually repeat it, or at least its headers. */
+interface RequestHead extends Required<Pick<FastPathRequest, 'query' | 'rest'>> {
+  /** The raw head, including the empty line that ends it. */
+  readonly text: string;
+  readonly route: FastPathRoute;
+  readonly block: HeaderBlock;
+}
+
 /**
  * Serves simple requests on one connection, because `node:http` would take three times as long as all other work for
- * a command. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk. The
+ * a command. A simple request is for a frequent route, has at most a short body, and arrives in one chunk. The
  * first request that is not simple hands the connection to `node:http` permanently.
  */
 export class FastPathConnection {
@@ -98,34 +107,33 @@ export class FastPathConnection {
   #tryServe(chunk: Buffer): boolean {
     if (!this.#socket.writable) return false;
     const head = this.#findHead(chunk);
-    if (head === undefined || chunk.length !== head.bytes.length + head.bodyBytes) return false;
+    if (head === undefined || chunk.length !== head.text.length + head.block.bodyBytes) return false;
     this.#currentHead = head;
     this.#isBusy = true;
     this.hadRecentRequest = true;
-    this.#callbacks.onBusy(this.#socket);
-    const body = new Uint8Array(chunk.buffer, chunk.byteOffset + head.bytes.length, head.bodyBytes);
-    this.#serve(head, body);
+    const { bodyBytes } = head.block;
+    const body =
+      bodyBytes === 0 ? EMPTY_BYTES : new Uint8Array(chunk.buffer, chunk.byteOffset + head.text.length, bodyBytes);
+    this.#callbacks.onRequest(this.#socket, () => this.#serve(head, body));
     return true;
   }
 
   #findHead(chunk: Buffer): RequestHead | undefined {
-    const previousHead = this.#currentHead;
+    const previous = this.#currentHead;
     const isSameHead =
-      previousHead !== undefined &&
-      chunk.length === previousHead.bytes.length + previousHead.bodyBytes &&
-      previousHead.bytes.compare(chunk, 0, previousHead.bytes.length) === 0;
-    if (isSameHead) return previousHead;
+      previous !== undefined &&
+      chunk.length === previous.text.length + previous.block.bodyBytes &&
+      chunk.toString('latin1', 0, previous.text.length) === previous.text;
+    if (isSameHead) return previous;
     const headEnd = chunk.indexOf(HEAD_END);
     if (headEnd === -1 || headEnd > HEAD_BYTES_MAX) return undefined;
-    return parseHead(chunk.subarray(0, headEnd + HEAD_END.length), (path) => this.#callbacks.findRoute(path));
+    return parseHead(chunk.toString('latin1', 0, headEnd + HEAD_END.length), previous?.block, this.#callbacks);
   }
 
-  #serve({ route, headers }: RequestHead, body: Uint8Array): void {
+  #serve({ route, block: { headers }, query, rest }: RequestHead, body: Uint8Array): void {
     try {
       const caller = this.#callbacks.authorize(this.#socket, headers, route);
-      route
-        .handle({ headers, caller, body, query: NO_QUERY, signal: NEVER_ABORTED, isHeadRequest: false })
-        .then(this.#reply, this.#replyWithError);
+      route.handle({ headers, caller, body, query, rest }).then(this.#reply, this.#replyWithError);
     } catch (error) {
       this.#replyWithError(error);
     }
@@ -136,9 +144,9 @@ export class FastPathConnection {
   };
 
   readonly #reply = (response: RouteResponse): void => {
-    const isFlushed =
-      !this.#socket.writable || this.#socket.write(formatResponse(response, this.closesAfterResponse), 'latin1');
-    if (isFlushed) {
+    let extraLines = this.#currentHead?.route.method === 'POST' ? '' : this.#callbacks.getIdentityLines();
+    if (this.closesAfterResponse) extraLines += 'connection: close\r\n';
+    if (!this.#socket.writable || writeResponse(this.#socket, response, extraLines)) {
       this.#finishRequest();
       return;
     }
@@ -174,41 +182,58 @@ export class FastPathConnection {
 
 function ignore(): void {}
 
-/** Fast-path requests are not cancelled when their client disconnects: a command may already be in the log. */
-const NEVER_ABORTED = new AbortController().signal;
 const NO_QUERY = new URLSearchParams();
 
+const REQUEST_LINE_PATTERN = /^([A-Z]+) (\/[\w/%.:~@+,=-]*)(?:\?([\w/%.:~@+,=&-]*))? HTTP\/1\.1\r\n/;
+const HEADER_BLOCK_PATTERN = /^(?:[\w-]+:[ -~]*\r\n)+\r\n$/;
+
 /** Parses the head of a simple request. Returns undefined for anything unusual, which `node:http` must handle. */
-function parseHead(bytes: Buffer, findRoute: (path: string) => FastPathRoute | undefined): RequestHead | undefined {
-  const [requestLine = '', ...headerLines] = bytes.toString('latin1', 0, bytes.length - HEAD_END.length).split('\r\n');
-  const path = /^POST (\/[\w/]+) HTTP\/1\.1$/.exec(requestLine)?.[1];
-  const route = path === undefined ? undefined : findRoute(path);
+function parseHead(
+  text: string,
+  previousBlock: HeaderBlock | undefined,
+  { findRoute }: FastPathCallbacks,
+): RequestHead | undefined {
+  const [requestLine = '', method = '', path = '', query] = REQUEST_LINE_PATTERN.exec(text) ?? [];
+  const route = findRoute(method, path);
   if (route === undefined) return undefined;
-  const headers: Record<string, string> = {};
-  for (const line of headerLines) {
-    const [, name = '', value = ''] = /^([\w-]+):[ \t]*([ -~]*?)[ \t]*$/.exec(line) ?? [];
-    const key = name.toLowerCase();
-    const isKeepAlive = key === 'connection' && value.toLowerCase() === 'keep-alive';
-    if (key === '' || key in headers || (SLOW_PATH_HEADERS.has(key) && !isKeepAlive)) return undefined;
-    headers[key] = value;
-  }
-  const contentLength = headers['content-length'] ?? '';
-  if (headers.host === undefined || !/^\d{1,6}$/.test(contentLength) || Number(contentLength) > route.bodyBytesMax)
-    return undefined;
-  // Copy the head, so that caching it does not retain the request's large buffer.
-  return { bytes: Buffer.from(bytes), route, headers, bodyBytes: Number(contentLength) };
+  const blockText = text.slice(requestLine.length);
+  const block = blockText === previousBlock?.text ? previousBlock : parseHeaderBlock(blockText);
+  if (block === undefined || block.bodyBytes > route.bodyBytesMax) return undefined;
+  const rest = path.slice(route.path.length);
+  return { text, route, block, rest, query: query === undefined ? NO_QUERY : new URLSearchParams(query) };
 }
 
-/** Formats a complete response as one Latin-1 string, so that sending it takes one system call. */
-function formatResponse(
-  { status, contentType, body, headers = {} }: RouteResponse,
-  closesAfterResponse: boolean,
-): string {
-  const bodyText = typeof body === 'string' ? Buffer.from(body).toString('latin1') : toLatin1(body);
-  let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${bodyText.length}\r\n`;
+function parseHeaderBlock(text: string): HeaderBlock | undefined {
+  if (!HEADER_BLOCK_PATTERN.test(text)) return undefined;
+  const headers: Record<string, string> = {};
+  for (const line of text.slice(0, -HEAD_END.length).split('\r\n')) {
+    const colon = line.indexOf(':');
+    const name = line.slice(0, colon).toLowerCase();
+    const value = line.slice(colon + 1).trim();
+    const isKeepAlive = name === 'connection' && value.toLowerCase() === 'keep-alive';
+    if (name in headers || (SLOW_PATH_HEADERS.has(name) && !isKeepAlive)) return undefined;
+    headers[name] = value;
+  }
+  const contentLength = headers['content-length'] ?? '0';
+  if (headers.host === undefined || !/^\d{1,6}$/.test(contentLength)) return undefined;
+  return { text, headers, bodyBytes: Number(contentLength) };
+}
+
+/** A longer body is written on its own, instead of being copied into the string of the head. */
+const INLINE_BODY_BYTES_MAX = 64 * 1024;
+
+/** Writes a response, a short one with one system call. Returns false if the socket's buffer is full. */
+function writeResponse(socket: Socket, response: RouteResponse, extraLines: string): boolean {
+  const { status, contentType, headers = {} } = response;
+  const isAscii = typeof response.body === 'string' && Buffer.byteLength(response.body) === response.body.length;
+  const body = isAscii ? response.body : toBytes(response.body);
+  let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${body.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
-  if (closesAfterResponse) head += 'connection: close\r\n';
-  return `${head}date: ${formatDateHeader()}\r\n\r\n${bodyText}`;
+  head += `${extraLines}date: ${formatDateHeader()}\r\n\r\n`;
+  if (body.length <= INLINE_BODY_BYTES_MAX)
+    return socket.write(head + (typeof body === 'string' ? body : toLatin1(body)), 'latin1');
+  socket.write(head, 'latin1');
+  return socket.write(body);
 }
 
 const scratch = Buffer.alloc(1024);

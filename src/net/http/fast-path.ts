@@ -6,7 +6,8 @@ import { createRequestTimeoutError, respondToClientError } from './client-error.
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { type FastPathCallbacks, FastPathConnection } from './fast-path-connection.ts';
 
-export interface FastPathServerOptions extends Pick<FastPathCallbacks, 'findRoute' | 'authorize' | 'buildRejection'> {
+export interface FastPathServerOptions
+  extends Pick<FastPathCallbacks, 'findRoute' | 'getIdentityLines' | 'authorize' | 'buildRejection'> {
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
@@ -29,16 +30,22 @@ export class FastPath {
 
   constructor(server: Server, options: FastPathServerOptions) {
     this.#options = options;
-    const { findRoute, authorize, buildRejection, connections } = options;
+    const { findRoute, getIdentityLines, authorize, buildRejection, connections } = options;
     const [nodeHttpListener] = server.listeners('connection');
     server.removeAllListeners('connection');
+    const acceptBurst = new AcceptBurst();
+    server.on('connection', () => acceptBurst.onAccepted());
     this.#serveWithNodeHttp = (socket) => nodeHttpListener?.call(server, socket);
     this.#idleTimer = setInterval(() => this.#closeIdleConnections(), options.idleTimeoutMs).unref();
     this.#connectionCallbacks = {
       findRoute,
+      getIdentityLines,
       authorize,
       buildRejection,
-      onBusy: (socket) => connections.markBusy(socket),
+      onRequest: (socket, serve) => {
+        connections.markBusy(socket);
+        acceptBurst.runAfter(serve);
+      },
       onIdle: (socket) => this.#markIdle(socket),
       onBackpressure: (socket) => {
         connections.markIdle(socket);
@@ -97,5 +104,40 @@ export class FastPath {
     if (socket.writableNeedDrain) this.#options.disconnectSlowClient(socket);
     else if (this.#openConnections.get(socket)?.isBusy === false)
       respondToClientError(createRequestTimeoutError(), socket);
+  }
+}
+
+/** How long a burst of new connections may delay requests. */
+const BURST_MS_MAX = 25;
+
+/**
+ * Holds requests back while new connections keep arriving. libuv accepts only one connection in each turn of the event
+ * loop. If each turn also served all earlier connections, the last of 256 would wait for more than a second.
+ */
+class AcceptBurst {
+  #heldRequests: (() => void)[] | undefined;
+  #hasAcceptedThisTurn = false;
+
+  onAccepted(): void {
+    this.#hasAcceptedThisTurn = true;
+    if (this.#heldRequests !== undefined) return;
+    this.#heldRequests = [];
+    this.#checkAfterTurn(performance.now() + BURST_MS_MAX);
+  }
+
+  runAfter(serve: () => void): void {
+    if (this.#heldRequests === undefined) serve();
+    else this.#heldRequests.push(serve);
+  }
+
+  #checkAfterTurn(deadlineMs: number): void {
+    setImmediate(() => {
+      const continues = this.#hasAcceptedThisTurn && performance.now() < deadlineMs;
+      this.#hasAcceptedThisTurn = false;
+      if (continues) return this.#checkAfterTurn(deadlineMs);
+      const heldRequests = this.#heldRequests ?? [];
+      this.#heldRequests = undefined;
+      for (const serve of heldRequests) serve();
+    });
   }
 }

@@ -97,6 +97,8 @@ export class HttpServer {
   readonly #server: Server;
   #routes: readonly AnyRoute[];
   #headers: Readonly<Record<string, string>>;
+  /** `#headers` as text, for the fast path. */
+  #identityLines = '';
   #phase: 'starting' | 'serving' = 'starting';
   #onPeerStream: PeerStreamHandler | undefined;
   readonly #peerSockets = new Set<Socket>();
@@ -144,11 +146,14 @@ export class HttpServer {
       idleTimeoutMs,
       slowClientTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
-      findRoute: (path) =>
-        // `isFrequent` marks the routes that the fast path may serve.
-        this.#routes.find((route): route is FastPathRoute => route.path === path && 'isFrequent' in route),
+      findRoute: (method, path) =>
+        this.#routes.find(
+          (route): route is FastPathRoute =>
+            'isFrequent' in route && route.method === method && matchesPath(route, path),
+        ),
+      getIdentityLines: () => this.#identityLines,
       authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
-      buildRejection: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
+      buildRejection: ({ method, path }, error) => this.#buildRejection(`${method} ${path}`, error),
     });
     this.#authorizer = new Authorizer(options.tls);
     this.#tlsAcceptor =
@@ -205,6 +210,9 @@ export class HttpServer {
     this.#onPeerStream = onPeerStream;
     this.#routes = routes;
     this.#headers = headers;
+    this.#identityLines = Object.entries(headers)
+      .map(([name, value]) => `${name}: ${value}\r\n`)
+      .join('');
     this.#phase = 'serving';
   }
 
@@ -236,9 +244,7 @@ export class HttpServer {
       if ('chunks' in routeResponse) await this.#sendStreamed(request, response, routeResponse);
       else this.#send(request, response, routeResponse);
     } catch (error) {
-      const routeResponse = buildErrorResponse(this.#toClientError(`${request.method} ${request.url}`, error));
-      const needsToken = error instanceof TokenMissingError;
-      this.#sendError(request, response, needsToken ? { ...routeResponse, ...BEARER_CHALLENGE } : routeResponse);
+      this.#sendError(request, response, this.#buildRejection(`${request.method} ${request.url}`, error));
     } finally {
       this.#connectionLimiter.markIdle(request.socket);
     }
@@ -299,9 +305,7 @@ export class HttpServer {
   ):
     | { readonly type: 'route'; readonly route: AnyRoute }
     | { readonly type: 'refused'; readonly response: RouteResponse } {
-    const routesAtPath = this.#routes.filter(
-      (route) => route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path)),
-    );
+    const routesAtPath = this.#routes.filter((route) => matchesPath(route, path));
     const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
     if (route !== undefined) return { type: 'route', route };
     if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
@@ -315,6 +319,11 @@ export class HttpServer {
     return this.#phase === 'starting'
       ? new RaftError('stopping', 'This node is starting. Try again later.')
       : new RaftError('not-found', `Unknown path: ${path}.`);
+  }
+
+  #buildRejection(requestLabel: string, error: unknown): RouteResponse {
+    const response = buildErrorResponse(this.#toClientError(requestLabel, error));
+    return error instanceof TokenMissingError ? { ...response, ...BEARER_CHALLENGE } : response;
   }
 
   /** Returns the error to send to the client. The details of an unexpected failure are logged, not sent. */
@@ -380,6 +389,10 @@ export class HttpServer {
       response.destroy();
     }
   }
+}
+
+function matchesPath(route: AnyRoute, path: string): boolean {
+  return route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path));
 }
 
 /** Splits a request target into path and query. Proxy clients send an absolute URL (RFC 9112, section 3.2.2). */

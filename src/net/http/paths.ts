@@ -19,6 +19,9 @@ export const PATHS = {
   /** Accepts a stream of commands, one per line. */
   commands: '/raft/commands',
   query: '/raft/query',
+  /** This and the next take independent calls in one request, and return an outcome for each. */
+  commandBatch: '/raft/batch/commands',
+  queryBatch: '/raft/batch/queries',
   snapshot: '/raft/snapshot',
   log: '/raft/log',
   /** Reserves the right to stop a node, so that concurrent operators do not break the quorum. */

@@ -23,8 +23,11 @@ export interface Route {
 /** A route that is called so often that its simple requests are served on the fast path, without `node:http`. */
 export interface FastPathRoute extends Route {
   readonly isFrequent: true;
-  handle(request: RouteRequest): Promise<RouteResponse>;
+  handle(request: FastPathRequest): Promise<RouteResponse>;
 }
+
+/** Has no abort signal, which is costly. Such a request ends soon anyway, and a command may already be in the log. */
+export type FastPathRequest = Omit<RouteRequest, 'signal' | 'isHeadRequest'>;
 
 /** A route that processes the request body as it arrives, with no limit on its length. */
 export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {

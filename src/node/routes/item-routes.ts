@@ -6,20 +6,22 @@ import { PATHS } from '../../net/http/paths.ts';
 import {
   buildErrorResponse,
   buildJsonResponse,
-  type Route,
-  type RouteRequest,
+  type FastPathRequest,
+  type FastPathRoute,
   type RouteResponse,
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
+import type { IndexedValue } from '../../raft/kv/get-query.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 
 /** Runs the key-value commands and queries of HTTP requests, and returns the parsed JSON responses. */
 export interface ItemStore {
   sendCommand(
-    request: RouteRequest,
+    request: FastPathRequest,
     command: KvRequest,
   ): Promise<{ readonly index: number; readonly storeResponse: unknown }>;
-  query(request: RouteRequest, query: KvRequest): Promise<unknown>;
+  query(request: FastPathRequest, query: KvRequest): Promise<unknown>;
+  get(request: FastPathRequest, key: string): Promise<IndexedValue | undefined>;
 }
 
 /** The response to an operation. Fields may be missing, because the leader may run another state machine. */
@@ -39,11 +41,12 @@ const CONDITION_PARAMETER_PATTERN =
 const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
 
 /** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is an item, whose ETag is its last write's index. */
-export function createItemRoutes(store: ItemStore): readonly Route[] {
+export function createItemRoutes(store: ItemStore): readonly FastPathRoute[] {
   const path = PATHS.items;
   return [
     {
       method: 'GET',
+      isFrequent: true,
       path,
       role: 'read',
       asksForToken: true,
@@ -52,6 +55,7 @@ export function createItemRoutes(store: ItemStore): readonly Route[] {
     },
     {
       method: 'PUT',
+      isFrequent: true,
       path,
       role: 'write',
       asksForToken: true,
@@ -60,6 +64,7 @@ export function createItemRoutes(store: ItemStore): readonly Route[] {
     },
     {
       method: 'DELETE',
+      isFrequent: true,
       path,
       role: 'write',
       asksForToken: true,
@@ -69,14 +74,15 @@ export function createItemRoutes(store: ItemStore): readonly Route[] {
   ];
 }
 
-async function handleRead(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
-  const { headers } = request;
+function handleRead(store: ItemStore, request: FastPathRequest): Promise<RouteResponse> {
   const key = parseKey(request);
-  const storeResponse = (await store.query(request, { op: 'get', key })) as StoreResponse<'get'>;
-  const { index, value } = storeResponse?.found === true ? storeResponse : {};
-  if (!passesIfMatch(headers, index)) return buildPreconditionFailed(key, index);
-  if (index === undefined) return buildNotFoundResponse(key);
-  const body = Buffer.from(String(value));
+  return store.get(request, key).then((item) => buildItemResponse(request.headers, key, item));
+}
+
+function buildItemResponse(headers: IncomingHttpHeaders, key: string, item: IndexedValue | undefined): RouteResponse {
+  if (!passesIfMatch(headers, item?.index)) return buildPreconditionFailed(key, item?.index);
+  if (item === undefined) return buildNotFoundResponse(key);
+  const { index, value: body } = item;
   // Caches may store the value, but must revalidate it on every use.
   const cacheHeaders = { etag: formatEtag(index), 'cache-control': 'no-cache' };
   if (isNotModified(headers, index))
@@ -84,12 +90,12 @@ async function handleRead(store: ItemStore, request: RouteRequest): Promise<Rout
       status: NOT_MODIFIED,
       contentType: TEXT_CONTENT_TYPE,
       body: '',
-      headers: { ...cacheHeaders, 'content-length': String(body.length) },
+      headers: { ...cacheHeaders, 'content-length': String(Buffer.byteLength(body)) },
     };
   return { status: 200, contentType: TEXT_CONTENT_TYPE, body, headers: cacheHeaders };
 }
 
-async function handleList(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
+async function handleList(store: ItemStore, request: FastPathRequest): Promise<RouteResponse> {
   const { query } = request;
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after');
@@ -102,7 +108,7 @@ async function handleList(store: ItemStore, request: RouteRequest): Promise<Rout
 }
 
 /** Writes an item, or deletes it if the value is null. */
-async function handleWrite(store: ItemStore, request: RouteRequest, value: string | null): Promise<RouteResponse> {
+async function handleWrite(store: ItemStore, request: FastPathRequest, value: string | null): Promise<RouteResponse> {
   const key = parseKey(request);
   throwIfUnsupportedParameter(request.query);
   const condition = parseWritePrecondition(request.headers);
@@ -155,7 +161,8 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
 }
 
 /** Decodes the key from `rest`, the path after `/kv/`, which may be percent-encoded or plain UTF-8. */
-function parseKey({ rest = '' }: RouteRequest): string {
+function parseKey({ rest = '' }: FastPathRequest): string {
+  if (/^[!-$&-~]+$/.test(rest)) return rest;
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
   // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.
   const latin1Key = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
@@ -166,7 +173,7 @@ function parseKey({ rest = '' }: RouteRequest): string {
   return key;
 }
 
-function parseValue({ body }: RouteRequest): string {
+function parseValue({ body }: FastPathRequest): string {
   const value = tryDecodeUtf8(body);
   if (value !== undefined) return value;
   throw new RaftError('bad-request', 'The value is not UTF-8. The key-value store holds text only.', {

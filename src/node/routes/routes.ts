@@ -1,9 +1,13 @@
 // The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
 
-import { parseCallerHeader, parseSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
+import {
+  parseCallerHeader,
+  parseSessionHeaders,
+  requireSessionHeaders,
+  unwrapMachineError,
+} from '../../client/protocol/command-headers.ts';
 import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
-import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
@@ -12,6 +16,8 @@ import {
   type AnyRoute,
   buildErrorResponse,
   buildJsonResponse,
+  type FastPathRequest,
+  type FastPathRoute,
   type Route,
   type RouteRequest,
   type RouteResponse,
@@ -19,9 +25,18 @@ import {
 } from '../../net/http/route.ts';
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
+import { createGetQuery } from '../../raft/kv/get-query.ts';
+import { encodeKvRequest } from '../../raft/kv/protocol.ts';
 import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
+import {
+  type CommandResult,
+  type Consistency,
+  type QueryOptions,
+  type RaftService,
+  READ_TYPED,
+} from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
+import { createBatchRoutes } from './batch-routes.ts';
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
 import { createLogRoute } from './log-route.ts';
@@ -41,45 +56,51 @@ export interface ClientRoutesOptions {
   getCertificateValidity?(): Validity | undefined;
 }
 
+type CallerRequest = Pick<RouteRequest, 'headers' | 'caller'>;
+
+/** The options of a request that follow from who has sent it. */
+type CallerOptions = Required<Omit<QueryOptions, 'signal' | 'timeoutMs'>>;
+
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
-  // Below, `isFrequent` lets a route use the fast path, which bypasses `node:http`.
-  const toCheckedOptions = (request: RouteRequest) => toRequestOptions(requireSameCluster(node.clusterId, request));
-  return [
+  const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(node.clusterId, request));
+  const toCheckedOptions = (request: RouteRequest) => ({ ...toOptions(request), signal: request.signal });
+  // `isFrequent` lets a route use the fast path, which bypasses `node:http`.
+  const commandRoute = { method: 'POST', isFrequent: true, role: 'write', bodyBytesMax: COMMAND_BYTES_MAX } as const;
+  const readRoute = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
+  const frequentRoutes: readonly FastPathRoute[] = [
     {
-      method: 'POST',
-      isFrequent: true,
+      ...commandRoute,
       path: PATHS.command,
-      role: 'write',
-      bodyBytesMax: COMMAND_BYTES_MAX,
-      handle: (request) => handleCommand(service, requireSameCluster(node.clusterId, request)),
+      handle: (request) => handleCommand(service, request, toOptions(request), parseSessionHeaders),
     },
     {
-      method: 'POST',
-      isFrequent: true,
+      ...commandRoute,
       path: PATHS.sessionCommand,
-      role: 'write',
-      bodyBytesMax: COMMAND_BYTES_MAX,
-      handle: (request) => handleSessionCommand(service, requireSameCluster(node.clusterId, request)),
+      handle: (request) => handleCommand(service, request, toOptions(request), requireSessionHeaders),
     },
-    createCommandsRoute(service, (request) => ({
-      forwarded: isForwarded(requireSameCluster(node.clusterId, request)),
-      caller: getCallerName(request),
-      lacksAdmin: lacksAdmin(request),
-    })),
     {
+      ...readRoute,
       method: 'POST',
-      isFrequent: true,
       path: PATHS.query,
-      role: 'read',
-      bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: (request) => handleQuery(service, requireSameCluster(node.clusterId, request)),
+      handle: (request) => handleQuery(service, request, toOptions(request)),
     },
+    ...createBatchRoutes(service, toOptions),
+    // Clients find the leader with this request, and then reuse its connection.
+    {
+      ...readRoute,
+      method: 'GET',
+      path: PATHS.status,
+      handle: async () => buildJsonResponse(200, buildNodeStatus(options)),
+    },
+  ];
+  return [
+    ...frequentRoutes,
+    createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toCheckedOptions),
     ...createSnapshotRoutes(service, toCheckedOptions),
     ...createKvRoutes(options),
     createLogRoute(service, (request) => requireSameCluster(node.clusterId, request)),
-    createGetRoute(PATHS.status, 'read', () => buildJsonResponse(200, buildNodeStatus(options))),
     createGetRoute(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
       return buildJsonResponse(200, buildNodeReport(options));
@@ -107,24 +128,25 @@ function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesO
 }
 
 function createItemStore(service: RaftService, clusterId: string): ItemStore {
+  const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(clusterId, request));
   return {
     sendCommand: async (request, command) => {
-      // `place` is the command's session id and sequence number, by which retries are deduplicated.
-      const place = parseSessionHeaders(requireSameCluster(clusterId, request).headers);
-      const options = { place, forwarded: false, caller: getCallerName(request), lacksAdmin: lacksAdmin(request) };
-      const { index, response } = await service
-        .command(encodeUtf8(JSON.stringify(command)), options)
-        .catch(throwCommandError);
+      const options = { ...toOptions(request), forwarded: false, place: parseSessionHeaders(request.headers) };
+      const { index, response } = await service.command(encodeKvRequest(command), options).catch(throwCommandError);
       const storeResponse = tryParseJsonBytes(response);
       const errorMessage = getField(getField(storeResponse, 'error'), 'message');
       if (typeof errorMessage === 'string') throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
       return { index, storeResponse };
     },
     query: async (request, query) => {
-      const options = toRequestOptions(requireSameCluster(clusterId, request));
-      return tryParseJsonBytes(
-        await service.query(encodeUtf8(JSON.stringify(query)), parseConsistency(request), options),
-      );
+      const options = toOptions(request);
+      return tryParseJsonBytes(await service.query(encodeKvRequest(query), parseConsistency(request), options));
+    },
+    get: (request, key) => {
+      const [options, query] = [toOptions(request), createGetQuery(key)];
+      return parseConsistency(request) === 'stale'
+        ? service.query(query.encode(), 'stale', options).then(query.decode)
+        : service[READ_TYPED](query, options);
     },
   };
 }
@@ -142,20 +164,20 @@ function createGetRoute(
   return { method: 'GET', path, role, bodyBytesMax: SMALL_BODY_BYTES_MAX, handle };
 }
 
-function handleCommand(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
+function handleCommand(
+  service: RaftService,
+  request: FastPathRequest,
+  { forwarded, caller, lacksAdmin }: CallerOptions,
+  parsePlace: typeof parseSessionHeaders,
+): Promise<RouteResponse> {
+  // `place` is the command's session id and sequence number, by which retries are deduplicated.
+  const place = parsePlace(request.headers);
   if (request.body.length === 0) {
     throw new RaftError('bad-request', 'The command is empty.', {
       suggestions: ["Send its bytes as the body: curl --data-binary 'put greeting hello' URL/raft/command"],
     });
   }
-  const place = parseSessionHeaders(request.headers);
-  // No abort signal: one per command is costly, and the command may be in the log before its client disconnects.
-  const options = {
-    place,
-    forwarded: isForwarded(request),
-    caller: getCallerName(request),
-    lacksAdmin: lacksAdmin(request),
-  };
+  const options = { place, forwarded, caller, lacksAdmin };
   return service.command(request.body, options).then(buildCommandResponse, throwCommandError);
 }
 
@@ -168,15 +190,11 @@ function buildCommandResponse({ index, term, response }: CommandResult): RouteRe
   return { status: 200, contentType: detectContentType(response), body: response, headers };
 }
 
-async function handleSessionCommand(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
-  if (parseSessionHeaders(request.headers) !== undefined) return handleCommand(service, request);
-  throw new RaftError('bad-request', 'The session headers of the command are missing.', {
-    suggestions: [`Send a command without a session to ${PATHS.command}.`],
-  });
-}
-
-async function handleQuery(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
-  const options = { ...toRequestOptions(request), isReadOnly: request.caller?.role === 'read' };
+async function handleQuery(
+  service: RaftService,
+  request: FastPathRequest,
+  options: QueryOptions,
+): Promise<RouteResponse> {
   const response = await service.query(request.body, parseConsistency(request), options);
   return { status: 200, contentType: detectContentType(response), body: response };
 }
@@ -194,8 +212,13 @@ function requireSameCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: 
   );
 }
 
-function toRequestOptions(request: RouteRequest): RequestOptions {
-  return { signal: request.signal, forwarded: isForwarded(request), lacksAdmin: lacksAdmin(request) };
+function toCallerOptions(request: CallerRequest): CallerOptions {
+  return {
+    forwarded: isForwarded(request),
+    caller: getCallerName(request),
+    lacksAdmin: lacksAdmin(request),
+    isReadOnly: request.caller?.role === 'read',
+  };
 }
 
 function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
@@ -203,7 +226,7 @@ function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
 }
 
 /** Returns the client's name. For a forwarded command, the forwarding node supplies it in a header. */
-function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): string | undefined {
+function getCallerName(request: CallerRequest): string | undefined {
   const { headers, caller } = request;
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
   const name = headers[HEADERS.caller];
@@ -214,13 +237,13 @@ function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): strin
  * Always false without TLS, which has no roles. A forwarded request counts as having only `write`, unless the
  * forwarding node has checked its client's role itself (`HEADERS.roleChecked`).
  */
-function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
+function lacksAdmin(request: CallerRequest): boolean {
   const { headers, caller } = request;
   if (caller?.role === 'peer') return isForwarded(request) && headers[HEADERS.roleChecked] === undefined;
   return caller !== undefined && !includesRole(caller.role, 'admin');
 }
 
-function parseConsistency(request: RouteRequest): Consistency {
+function parseConsistency(request: FastPathRequest): Consistency {
   const requested = request.query.get('consistency') ?? 'linearizable';
   if (requested === 'linearizable' || requested === 'stale') return requested;
   throw new RaftError('bad-request', `Unknown consistency "${requested}".`, {

@@ -21,6 +21,7 @@ import type {
   SeriesResult,
   StateSnapshot,
   TransferResult,
+  TypedQuery,
 } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
@@ -28,6 +29,7 @@ import type { CoreDriver } from './core-driver.ts';
 import { identifyMembers, validateMembershipRequest } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError } from './rejection-errors.ts';
+import type { SharedReads } from './shared-reads.ts';
 import { getLeaderHint } from './telemetry/server-status.ts';
 import {
   createNoKnownLeaderError,
@@ -49,6 +51,7 @@ export interface ClientRequestsDeps {
   readonly clock: Clock;
   readonly clusterLevel: Pick<ClusterLevel, 'current' | 'enabledCommands' | 'supportsCommand' | 'requireSupport'>;
   readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
+  readonly sharedReads: Pick<SharedReads, 'join'>;
   readonly stateBytesMax: number;
 }
 
@@ -132,13 +135,37 @@ export class ClientRequests {
   }
 
   /** The leader calls `onConfirmed`, with the term in which the query arrived, before it queries the machine. */
-  async readLinearizable(
+  readLinearizable(
     query: Uint8Array,
     options: RequestOptions,
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
+    if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
+      return this.#readAlone(query, options, {}, onConfirmed);
+    return this.readTyped(
+      { run: (machine) => machine.query(query), encode: () => query, decode: (bytes) => bytes },
+      options,
+    );
+  }
+
+  /** Runs a linearizable query, with the default timeout. The leader does not encode it. */
+  readTyped<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
+    const { core, sharedReads } = this.#deps;
+    if (core.role !== 'leader') return this.#readAlone(query.encode(), options, {}).then(query.decode);
+    return sharedReads.join().then(query.run, (error: unknown) => {
+      if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
+      return this.#readAlone(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
+    });
+  }
+
+  async #readAlone(
+    query: Uint8Array,
+    options: RequestOptions,
+    retryState: RetryState,
+    onConfirmed?: (term: Term) => Promise<void>,
+  ): Promise<Uint8Array> {
     const { machine, connection, core } = this.#deps;
-    return await this.#retryAcrossLeaderChange(options, (limits) =>
+    const attempt = (limits: WaitLimits) =>
       this.#runOrForward(
         options,
         limits,
@@ -152,8 +179,8 @@ export class ClientRequests {
           this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
             connection.forward.query(leader, query, abortSignal),
           ),
-      ),
-    );
+      );
+    return await this.#retryAcrossLeaderChange(options, attempt, retryState);
   }
 
   /** Implements `RaftService.ready`. A follower also waits to apply its backlog: it may become the leader any time. */

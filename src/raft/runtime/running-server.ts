@@ -26,6 +26,7 @@ import { Snapshotter } from './maintenance/snapshotter.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import { getStateBytesMax, type ServerOptions } from './server-options.ts';
+import { SharedReads } from './shared-reads.ts';
 import {
   buildServerStatus,
   describeCoreEvent,
@@ -81,11 +82,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   constructor(deps: RunningServerDeps) {
     const { options, machine, recorder, core, storage, connection, stateHashes, requestStop: onFailure } = deps;
-    const { clock, timing, logger } = options;
+    const { clock, logger } = options;
     const { store, snapshots, self, peerMemory, recovered } = storage;
     const { clusterId } = self;
     const start = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
-    const driver = new CoreDriver({ core, store, clock, recorder, tickMs: timing.heartbeatMs / 2 }, this);
+    const driver = new CoreDriver({ core, store, clock, recorder }, this);
     const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition: start }, this);
     const pending = new PendingRequests(clock, recorder);
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
@@ -102,6 +103,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       peerMemory,
       clusterLevel,
       machineService: this.machineService,
+      sharedReads: new SharedReads({ ...sharedDeps, machine: options.machine, recorder }),
       stateBytesMax: getStateBytesMax(options),
     });
     this.watches = new Watches({

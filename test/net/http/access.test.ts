@@ -14,7 +14,7 @@ import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { parseErrorBody } from '../../../src/net/http/error-body.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
-import { type AnyRoute, TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
+import { type AnyRoute, type FastPathRoute, TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { ROLES, type Role } from '../../../src/net/tls/roles.ts';
@@ -56,7 +56,7 @@ const trustOnly = (): Credentials => new Credentials([join(directory, 'ca.crt')]
 /** A server with a route for each role, and one for everybody. Each answers with the name of its caller. */
 async function start({ acceptsPlain = false, credentials = credentialsOf('peer') } = {}): Promise<string> {
   const routes = [null, ...ROLES].map(
-    (role): AnyRoute => ({
+    (role): FastPathRoute => ({
       method: 'POST',
       path: `/${role}`,
       role,

@@ -73,6 +73,9 @@ const SESSION = {
   'raft-session-opened': '1',
 };
 
+/** One call: sequence number 2, and 5 bytes. */
+const GET_BATCH = '\x02\0\0\0\0\0\0\0\x05\0\0\0get k';
+
 /** Each request with the status that it gets, and what is sent with it. */
 const REQUESTS: readonly (readonly [request: string, status: number, init?: RequestInit])[] = [
   ['PUT /kv/color', 200, { body: 'blue' }],
@@ -93,6 +96,10 @@ const REQUESTS: readonly (readonly [request: string, status: number, init?: Requ
   ['POST /raft/sessioncommand', 200, { body: 'put k w', headers: SESSION }],
   ['POST /raft/sessioncommand', 400, { body: 'put k w' }],
   ['POST /raft/commands', 200, { body: 'get k\nput "a b" c\n' }],
+  ['POST /raft/batch/commands', 200, { body: GET_BATCH, headers: SESSION }],
+  ['POST /raft/batch/commands', 400, { body: GET_BATCH }],
+  ['POST /raft/batch/queries', 200, { body: GET_BATCH }],
+  ['POST /raft/batch/queries', 400, { body: 'get k' }],
   ['POST /raft/query', 200, { body: 'get k' }],
   ['POST /raft/query', 400, { body: 'nonsense' }],
   ['GET /raft/watch?key=k&from=1', 200],

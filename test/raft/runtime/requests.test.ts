@@ -74,7 +74,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     core,
     clock,
     machine,
-    driver: new CoreDriver({ core, store: UNUSED_STORE, clock, recorder, tickMs: 10 }, effects),
+    driver: new CoreDriver({ core, store: UNUSED_STORE, clock, recorder }, effects),
     applier: new Applier(
       {
         store: UNUSED_STORE,
@@ -92,6 +92,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     pending,
     clusterLevel: { current: 0, enabledCommands: [], supportsCommand: () => true, requireSupport: async () => {} },
     machineService: { needsScreening: () => false, screen: unused, listReservedIds: () => [] },
+    sharedReads: { join: unused },
     stateBytesMax: 1,
   });
   /** Makes another node the leader, after a while. */

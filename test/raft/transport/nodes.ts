@@ -5,6 +5,7 @@ import type { Request, Response } from '../../../src/raft/core/messages.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../../src/raft/model/brands.ts';
 import type { LocalIdentity } from '../../../src/raft/ports.ts';
 import type { RaftService, ServiceStatus } from '../../../src/raft/service.ts';
+import { READ_TYPED } from '../../../src/raft/service.ts';
 import { createPeerRoutes, type WireMessageHandler } from '../../../src/raft/transport/http-wire.ts';
 import { wrapSocket } from '../../../src/raft/transport/socket-stream.ts';
 import { serveStream } from '../../../src/raft/transport/stream-wire.ts';
@@ -118,6 +119,8 @@ export function fakeService(parts: Partial<RaftService> & { readonly status?: ()
     stats: () => {
       throw new Error('this test asks for no stats');
     },
+    [READ_TYPED]: async (query, options) =>
+      query.decode(await (parts.query ?? unused('sends no query'))(query.encode(), 'linearizable', options)),
     ...parts,
   };
 }

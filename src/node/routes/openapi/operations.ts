@@ -174,6 +174,23 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     response: MACHINE_CONTENT,
     errors: [...READ_ERRORS, 'too-large'],
   },
+  'POST /raft/batch/commands': {
+    id: 'sendCommandBatch',
+    tag: 'commands',
+    summary: 'Apply independent commands of one session, and return an outcome for each, in a binary format.',
+    parameters: SESSION_PARAMETERS.map((parameter) => ({ ...parameter, required: true })),
+    body: BYTES_CONTENT,
+    response: BYTES_CONTENT,
+    errors: ['bad-request', 'too-large'],
+  },
+  'POST /raft/batch/queries': {
+    id: 'sendQueryBatch',
+    tag: 'commands',
+    summary: 'Run linearizable queries, and return an outcome for each, in a binary format.',
+    body: BYTES_CONTENT,
+    response: BYTES_CONTENT,
+    errors: ['bad-request', 'too-large'],
+  },
   'GET /raft/watch': {
     id: 'watchKeys',
     tag: 'commands',

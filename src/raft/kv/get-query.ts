@@ -1,0 +1,34 @@
+import { KEY_BYTES_MAX } from '../../lib/limits.ts';
+import { tryParseJsonBytes } from '../../net/http/json.ts';
+import type { TypedQuery } from '../service.ts';
+import { KvMachine } from './kv-machine.ts';
+import { encodeKvRequest, type KvResponse } from './protocol.ts';
+
+/** A value, and the index of the entry that wrote it. */
+export interface IndexedValue {
+  readonly value: string;
+  readonly index: number;
+}
+
+/** A character takes at most 3 bytes in UTF-8, so a key of this length cannot be too long. */
+const SHORT_KEY_LENGTH_MAX = KEY_BYTES_MAX / 3;
+
+/** Creates the query for one item. On the leader, it needs no JSON. */
+export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined> {
+  const encode = () => encodeKvRequest({ op: 'get', key });
+  return {
+    encode,
+    decode: decodeGetResponse,
+    run: (machine) =>
+      // A subclass may have its own `query`.
+      machine instanceof KvMachine && machine.query === KvMachine.prototype.query && key.length <= SHORT_KEY_LENGTH_MAX
+        ? machine.items.get(key)
+        : decodeGetResponse(machine.query(encode())),
+  };
+}
+
+function decodeGetResponse(bytes: Uint8Array): IndexedValue | undefined {
+  // During a change of machines, the leader may send any response.
+  const response = tryParseJsonBytes(bytes) as KvResponse<'get'> | undefined;
+  return response?.found === true ? response : undefined;
+}

@@ -1,0 +1,68 @@
+import type { CoreState } from '../core/state.ts';
+import type { StateMachine } from '../state-machine.ts';
+import type { Applier } from './applier.ts';
+import type { CoreDriver } from './core-driver.ts';
+import type { PendingRequests } from './pending-requests.ts';
+import { createRejectionError } from './rejection-errors.ts';
+import type { StatsRecorder } from './telemetry/stats-recorder.ts';
+import { toWaitLimits } from './waiting.ts';
+
+export interface SharedReadsDeps {
+  readonly core: CoreState;
+  readonly driver: Pick<CoreDriver, 'requestReadIndex' | 'isReadQueued'>;
+  readonly pending: Pick<PendingRequests, 'trackRead'>;
+  readonly applier: Pick<Applier, 'waitUntilApplied'>;
+  readonly recorder: Pick<StatsRecorder, 'recordOverloadRejection'>;
+  readonly machine: StateMachine;
+}
+
+interface ReadGroup {
+  readonly readId: number;
+  readonly ready: Promise<StateMachine>;
+  size: number;
+}
+
+/** Lets the linearizable reads that arrive between two passes of the core share one read index and one promise. */
+export class SharedReads {
+  readonly #deps: SharedReadsDeps;
+  #group: ReadGroup | undefined;
+  #waitingCount = 0;
+
+  constructor(deps: SharedReadsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Resolves with the state machine once a read that arrives now may see it. Errors: `not-leader`, and those of a read. */
+  join(): Promise<StateMachine> {
+    const { core, driver, recorder } = this.#deps;
+    if (this.#waitingCount >= core.options.limits.pendingReadsMax) {
+      recorder.recordOverloadRejection();
+      return Promise.reject(createRejectionError('too-many'));
+    }
+    // Once the core has seen a group, its read index may predate a write that this read must reflect.
+    if (this.#group === undefined || !driver.isReadQueued(this.#group.readId)) this.#group = this.#startGroup();
+    this.#group.size++;
+    this.#waitingCount++;
+    return this.#group.ready;
+  }
+
+  #startGroup(): ReadGroup {
+    const { driver, pending, applier, machine } = this.#deps;
+    const limits = toWaitLimits({});
+    let readId = 0;
+    const readIndex = pending.trackRead(limits, (id) => {
+      readId = id;
+      driver.requestReadIndex(id);
+    });
+    const waitUntilReady = async (): Promise<StateMachine> => {
+      try {
+        await applier.waitUntilApplied(await readIndex, limits);
+        return machine;
+      } finally {
+        this.#waitingCount -= group.size;
+      }
+    };
+    const group: ReadGroup = { readId, ready: waitUntilReady(), size: 0 };
+    return group;
+  }
+}
