@@ -32,6 +32,7 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
+import { CallBatcher } from './call-batcher.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
 import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
@@ -41,6 +42,7 @@ import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 import { listKvItems } from './kv-list.ts';
 import { parseKvResponse } from './kv-response.ts';
+import { LeaderWatchdog } from './leader-watchdog.ts';
 import {
   parseIndexResponse,
   parseTransferResponse,
@@ -50,6 +52,7 @@ import {
 import { buildSessionHeaders } from './protocol/command-headers.ts';
 import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
+import type { ResponseCounts } from './response-counts.ts';
 import {
   type AttemptOutcome,
   type CommandOutcome,
@@ -77,24 +80,31 @@ import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
+/** Calls that start together have slightly different times left, and should still share a survey. */
+const SURVEY_TOLERANCE_MS = 10;
+
 /** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 
 /** A leader that does not return its status within this time may have been replaced. */
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
-/** A request with one command, or with several in one body. */
+/** One command, or a series of `count` commands in one body. */
 interface CommandPostRequest extends CommandBatch {
-  readonly path: string;
+  readonly isSeries: boolean;
 }
 
-/** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
-const WATCHDOG_INTERVAL_MS = 300;
+/** A survey in progress. The calls that start meanwhile share it. */
+interface SharedSurvey {
+  readonly result: Promise<SurveyResult>;
+  /** The timeout of its status requests. */
+  readonly timeoutMs: number;
+}
 
-interface PendingRequest {
-  readonly server: string;
-  readonly startedMs: number;
-  readonly abortController: AbortController;
+interface SurveyResult {
+  readonly reports: readonly ServerReport[];
+  readonly counts: ResponseCounts;
+  readonly isFirstContact: boolean;
 }
 
 /**
@@ -129,6 +139,8 @@ class HttpClient extends Coordinator implements RaftClient {
   /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
   readonly #longPollAgents: HttpAgents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
+  readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
+  #sharedSurvey: SharedSurvey | undefined;
   #session: ClientSession | undefined;
   /** The state machine that the last survey has found. */
   #machineName: string | undefined;
@@ -188,12 +200,12 @@ class HttpClient extends Coordinator implements RaftClient {
     const body = toBytes(bytesOrText);
     validateCommandLength(body);
     const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
-    return this.#sendCommands({ path: PATHS.sessionCommand, body, count: 1 }, classifyCommandResult, attempts, options);
+    return this.#sendCommands({ body, count: 1, isSeries: false }, classifyCommandResult, attempts, options);
   }
 
   async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
     for await (const batch of batchCommands(commands)) {
-      const request = { path: PATHS.commands, ...batch };
+      const request = { ...batch, isSeries: true };
       const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
       const { results, failure } = await this.#sendCommands(request, classifyBatchResult, attempts, options);
       yield* results;
@@ -206,6 +218,7 @@ class HttpClient extends Coordinator implements RaftClient {
     // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
     const { consistency = 'linearizable', delayMs = 0 } = options;
     const deadline = this.#createDeadline(options, delayMs);
+    let attemptCount = 0;
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
       const server =
         consistency === 'stale'
@@ -214,11 +227,16 @@ class HttpClient extends Coordinator implements RaftClient {
       if (server === undefined || deadline.isExpired) return undefined;
       requireMachine(options.machine, this.#machineName);
       const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.getRemainingMs());
-      const path = `${PATHS.query}?consistency=${consistency}`;
-      const request = { path, body: query, timeoutMs };
-      const exchange = await (delayMs === 0
-        ? this.#postIdempotent(server, request, deadline)
-        : postToServer(this.#longPollAgents, server, request, deadline));
+      const { signal } = deadline;
+      const post = () => {
+        const request = { path: `${PATHS.query}?consistency=${consistency}`, body: query, timeoutMs };
+        return delayMs === 0
+          ? this.#postIdempotent(server, request, signal)
+          : postToServer(this.#longPollAgents, server, request, deadline);
+      };
+      const exchange = await (consistency === 'linearizable' && delayMs === 0
+        ? this.#batcher.send({ server, body: query, place: undefined, timeoutMs, signal }, attemptCount++ > 0)
+        : post());
       return consistency === 'stale'
         ? classifyQueryResult(server, exchange)
         : this.#classifyAndCacheServer(server, exchange, classifyQueryResult);
@@ -358,7 +376,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Sends the commands once. Returns undefined if nothing was sent, because no server or no time is left. */
   async #attemptCommands(
-    { path, body, count }: CommandPostRequest,
+    { body, count, isSeries }: CommandPostRequest,
     attempts: CommandAttempts,
     deadline: Deadline,
     options: KvCallOptions,
@@ -374,14 +392,18 @@ class HttpClient extends Coordinator implements RaftClient {
     const reservation = await this.#reserveSequences(attempts, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
     if (deadline.isExpired) return undefined;
-    const request = {
-      path,
-      body,
-      timeoutMs: attempts.startAttempt(deadline),
-      // The "place" of a command is its session id and sequence number.
-      headers: buildSessionHeaders(reservation.getPlace()),
-    };
-    return { server, exchange: await this.#postIdempotent(server, request, deadline) };
+    // The "place" of a command is its session id and sequence number.
+    const place = reservation.getPlace();
+    const timeoutMs = attempts.startAttempt(deadline);
+    const { signal } = deadline;
+    const exchange = await (isSeries
+      ? this.#postIdempotent(
+          server,
+          { path: PATHS.commands, body, timeoutMs, headers: buildSessionHeaders(place) },
+          signal,
+        )
+      : this.#batcher.send({ server, body, place, timeoutMs, signal }, attempts.mayHaveBeenApplied));
+    return { server, exchange };
   }
 
   /** An unnamed machine may be the key-value store or not. Unlike a command, a query finds that out without harm. */
@@ -427,12 +449,29 @@ class HttpClient extends Coordinator implements RaftClient {
     return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
-  /** Fetches every status, and updates the members and the applied index. Throws if a retry would not help. */
+  /** Returns the status of every server, or nothing if the call is cancelled. Throws if a retry would not help. */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
+    // A survey with a longer timeout could outlast this call's deadline.
+    if (this.#sharedSurvey === undefined || this.#sharedSurvey.timeoutMs > timeoutMs + SURVEY_TOLERANCE_MS) {
+      const result = this.#runSurvey(timeoutMs).finally(() => {
+        if (this.#sharedSurvey?.result === result) this.#sharedSurvey = undefined;
+      });
+      this.#sharedSurvey = { result, timeoutMs };
+    }
+    const survey = await deadline.raceCancellation(this.#sharedSurvey.result);
+    if (survey === undefined) return [];
+    const { reports, counts, isFirstContact } = survey;
+    deadline.recordResponseCounts(counts);
+    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
+    return reports;
+  }
+
+  /** Fetches every status, and updates the members, the applied index and the machine. */
+  async #runSurvey(timeoutMs: number): Promise<SurveyResult> {
     // Unless the caller gave a cluster id, the client learns it from the first response.
     const isFirstContact = this.#agents.expectedCluster?.isKnown === false;
-    const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
+    const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
     const configuredReports = await surveyServers(this.#servers, fetchReport);
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
@@ -441,12 +480,10 @@ class HttpClient extends Coordinator implements RaftClient {
       ? configuredReports
       : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
     const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
-    deadline.recordResponseCounts(counts);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
     this.#machineName = findMachineName(reports) ?? this.#machineName;
-    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
-    return reports;
+    return { reports, counts, isFirstContact };
   }
 
   /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
@@ -461,7 +498,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   /** Posts a request that is safe to repeat. It fails early if the leader hangs and is replaced. */
-  #postIdempotent(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
+  #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
     return this.#leaderWatchdog.guard(server, (leaderReplacedSignal) =>
       postToServer(this.#agents, server, request, {
         signal: signal === undefined ? leaderReplacedSignal : AbortSignal.any([signal, leaderReplacedSignal]),
@@ -508,46 +545,4 @@ function createWrongMachineError(expected: string, actual: string): RaftError {
     ['Check the address.', 'raft query --help   # reaches any machine'],
     'bad-request',
   );
-}
-
-/**
- * Cancels requests to a hung leader as soon as another node is elected. A paused or starved process keeps its
- * connections open, so these requests would otherwise wait for their full timeout.
- */
-class LeaderWatchdog {
-  readonly #isReplaced: (server: string) => Promise<boolean>;
-  /** Requests in flight, oldest first. */
-  readonly #pending = new Set<PendingRequest>();
-  #timer: NodeJS.Timeout | undefined;
-
-  /** `isReplaced` must not reject. */
-  constructor(isReplaced: (server: string) => Promise<boolean>) {
-    this.#isReplaced = isReplaced;
-  }
-
-  /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
-  async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const request = { server, startedMs: performance.now(), abortController: new AbortController() };
-    this.#pending.add(request);
-    this.#timer ??= this.#scheduleCheck();
-    try {
-      return await send(request.abortController.signal);
-    } finally {
-      this.#pending.delete(request);
-    }
-  }
-
-  #scheduleCheck(): NodeJS.Timeout {
-    return setTimeout(() => void this.#checkOldestRequest(), WATCHDOG_INTERVAL_MS).unref();
-  }
-
-  async #checkOldestRequest(): Promise<void> {
-    const [oldest] = this.#pending;
-    if (oldest !== undefined && performance.now() - oldest.startedMs >= WATCHDOG_INTERVAL_MS) {
-      const isReplaced = await this.#isReplaced(oldest.server);
-      for (const { server, abortController } of this.#pending)
-        if (isReplaced && server === oldest.server) abortController.abort();
-    }
-    this.#timer = this.#pending.size > 0 ? this.#scheduleCheck() : undefined;
-  }
 }

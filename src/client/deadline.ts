@@ -43,11 +43,18 @@ export class Deadline {
     return this.signal?.aborted === true;
   }
 
+  /** Resolves like `promise`, or with undefined as soon as the call is cancelled. */
+  async raceCancellation<T>(promise: Promise<T>): Promise<T | undefined> {
+    if (this.signal !== undefined) await this.sleep(this.getRemainingMs(), (wake) => void promise.then(wake, wake));
+    return this.isCancelled ? undefined : await promise;
+  }
+
   /** Waits for `ms`, or until the call is cancelled. `registerWake` receives a function that ends the wait early. */
   async sleep(ms: number, registerWake: (wake: () => void) => void = () => {}): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(finish, ms);
-      const { signal } = this;
+      // Many calls may share a signal, and Node warns about more than ten listeners.
+      const signal = this.signal && AbortSignal.any([this.signal]);
       function finish(): void {
         clearTimeout(timer);
         signal?.removeEventListener('abort', finish);

@@ -148,6 +148,8 @@ export interface PostRequest {
   readonly body: Uint8Array;
   readonly timeoutMs: number;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Default: `RESPONSE_BYTES_MAX`. */
+  readonly responseBytesMax?: number;
 }
 
 export function postToServer(
@@ -157,10 +159,10 @@ export function postToServer(
   { signal }: { readonly signal?: AbortSignal | undefined },
 ): Promise<ExchangeResult> {
   return sendHttpRequest(agents, server, {
+    responseBytesMax: RESPONSE_BYTES_MAX,
     ...request,
     method: 'POST',
     headers: { 'content-type': 'application/octet-stream', ...headers },
-    responseBytesMax: RESPONSE_BYTES_MAX,
     ...(signal === undefined ? {} : { signal }),
   });
 }

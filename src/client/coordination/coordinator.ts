@@ -168,7 +168,9 @@ export abstract class Coordinator implements Coordination {
       const response = QUERY_OPERATIONS.has(op)
         ? await this.query(request, options)
         : (await this.command(request, options)).response;
-      if (getField(getField(tryParseJsonBytes(response), 'error'), 'code') === 'no-lease')
+      const json = tryParseJsonBytes(response);
+      if (getField(json, 'ok') === true) return json as KvResponse<Op>;
+      if (getField(getField(json, 'error'), 'code') === 'no-lease')
         throw new RaftError('lease-lost', `Nothing was written: ${findKvErrorMessage(response)}.`);
       return parseKvResponse(response) as KvResponse<Op>;
     } catch (error) {

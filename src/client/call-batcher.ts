@@ -1,0 +1,170 @@
+// Sends the concurrent calls of a client together. Each gets the result that its own request would have had, so its
+// session, retries and errors do not depend on batching.
+
+import { CALL_BATCH_CALLS_MAX, RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import type { ExchangeResult, FailureCause } from '../net/http/exchange.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
+import type { SessionPlace } from '../raft/model/session-command.ts';
+import type { Clock } from '../raft/ports.ts';
+import type { PostRequest } from './http-request.ts';
+import { BATCH_CALLS, BATCH_OUTCOMES, type BatchOutcome, SEND_ALONE_STATUS } from './protocol/call-batch.ts';
+import { buildSessionHeaders } from './protocol/command-headers.ts';
+
+/** A command in a session, or a linearizable query. */
+export interface Call {
+  readonly server: string;
+  readonly body: Uint8Array;
+  /** The command's session id and sequence number; undefined for a query. */
+  readonly place: SessionPlace | undefined;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export type PostToServer = (server: string, request: PostRequest, signal?: AbortSignal) => Promise<ExchangeResult>;
+
+interface PendingCall {
+  readonly call: Call;
+  readonly resolve: (result: ExchangeResult | Promise<ExchangeResult>) => void;
+}
+
+/** A batch stays well below what a node reads from a socket at once, which its fast path needs. */
+const BATCH_BYTES_MAX = 32 * 1024;
+
+/** With these statuses, a node of an earlier release or a proxy refuses the path. No call has run. */
+const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
+
+/** After a refusal, calls are sent alone for this long. The node may then have been upgraded. */
+const REFUSAL_PAUSE_MS = 60_000;
+
+export class CallBatcher {
+  readonly #post: PostToServer;
+  readonly #clock: Clock;
+  /** The calls of this turn of the event loop, by what they must have in common: the server, and a command's session. */
+  #queues = new Map<string, PendingCall[]>();
+  #requestCount = 0;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** `post` must not reject. */
+  constructor(post: PostToServer, clock: Clock) {
+    this.#post = post;
+    this.#clock = clock;
+  }
+
+  /**
+   * Sends a call with the others that start at the same time. It never waits for a timer or for another response. A
+   * retry is sent alone, in case another call of its batch has caused the failure.
+   */
+  send(call: Call, isRetry: boolean): Promise<ExchangeResult> {
+    if (isRetry || call.body.length > BATCH_BYTES_MAX / 2 || call.signal?.aborted === true)
+      return this.#sendAlone(call);
+    if (this.#queues.size === 0) {
+      // A busy client also collects the calls that other events of this turn cause.
+      if (this.#requestCount === 0) queueMicrotask(() => this.#flush());
+      else this.#clock.soon(() => this.#flush());
+    }
+    const key = call.place === undefined ? call.server : `${call.server} ${call.place.session}`;
+    const queue = this.#queues.get(key) ?? [];
+    if (queue.length === 0) this.#queues.set(key, queue);
+    return new Promise((resolve) => queue.push({ call, resolve }));
+  }
+
+  #sendAlone({ server, body, place, timeoutMs, signal }: Call): Promise<ExchangeResult> {
+    const request =
+      place === undefined
+        ? { path: PATHS.query, body, timeoutMs }
+        : { path: PATHS.sessionCommand, body, timeoutMs, headers: buildSessionHeaders(place) };
+    return this.#postAndCount(server, request, signal);
+  }
+
+  #flush(): void {
+    const queues = this.#queues;
+    this.#queues = new Map();
+    const isPaused = this.#clock.nowMs() < this.#pausedUntilMs;
+    for (const queue of queues.values()) {
+      while (queue.length > 0) {
+        const batch = queue.splice(0, isPaused ? 1 : countFittingCalls(queue));
+        const last = batch.at(-1);
+        if (last !== undefined && batch.length > 1) void this.#sendBatch(batch, last.call);
+        else last?.resolve(this.#sendAlone(last.call));
+      }
+    }
+  }
+
+  /** The session headers are those of the `last` command, because it has acknowledged the most. */
+  async #sendBatch(batch: readonly PendingCall[], { server, place }: Call): Promise<void> {
+    const startedAtMs = this.#clock.nowMs();
+    const timeoutMs = Math.max(...batch.map(({ call }) => call.timeoutMs));
+    const abandoned = new Set<PendingCall>();
+    const cleanups = batch.flatMap((pending) => this.#abandonEarly(pending, timeoutMs, abandoned));
+    const exchange = await this.#postAndCount(server, {
+      path: place === undefined ? PATHS.queryBatch : PATHS.commandBatch,
+      headers: place === undefined ? {} : buildSessionHeaders(place),
+      body: BATCH_CALLS.encode(batch.map(({ call }) => ({ sequence: call.place?.sequence ?? 0, body: call.body }))),
+      timeoutMs,
+      responseBytesMax: batch.length * RESPONSE_BYTES_MAX,
+    });
+    for (const cleanUp of cleanups) cleanUp();
+    const isRefused = exchange.type === 'answered' && REFUSED_PATH_STATUSES.has(exchange.status);
+    if (isRefused) this.#pausedUntilMs = this.#clock.nowMs() + REFUSAL_PAUSE_MS;
+    const results = isRefused ? [] : splitBatchResult(exchange, batch.length);
+    const elapsedMs = this.#clock.nowMs() - startedAtMs;
+    for (const [position, pending] of batch.entries()) {
+      if (abandoned.has(pending)) continue;
+      const { call, resolve } = pending;
+      resolve(results[position] ?? this.#sendAlone({ ...call, timeoutMs: Math.max(1, call.timeoutMs - elapsedMs) }));
+    }
+  }
+
+  /** Lets a call fail at its own timeout or signal while the batch goes on. Returns the functions that stop this. */
+  #abandonEarly(pending: PendingCall, batchTimeoutMs: number, abandoned: Set<PendingCall>): (() => void)[] {
+    const { timeoutMs, signal } = pending.call;
+    const abandon = (cause: FailureCause, reason: string): void => {
+      abandoned.add(pending);
+      pending.resolve({ type: 'failed', sent: true, cause, reason });
+    };
+    const cleanups: (() => void)[] = [];
+    if (timeoutMs < batchTimeoutMs)
+      cleanups.push(
+        this.#clock.after(timeoutMs, () => abandon('time', `there was no answer within ${Math.round(timeoutMs)} ms`)),
+      );
+    if (signal === undefined) return cleanups;
+    const cancel = (): void => abandon('cancelled', 'the request was cancelled');
+    if (signal.aborted) cancel();
+    // Many calls may share a signal, and Node warns about more than ten listeners.
+    const ownSignal = AbortSignal.any([signal]);
+    ownSignal.addEventListener('abort', cancel);
+    return [...cleanups, () => ownSignal.removeEventListener('abort', cancel)];
+  }
+
+  async #postAndCount(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
+    this.#requestCount++;
+    const exchange = await this.#post(server, request, signal);
+    this.#requestCount--;
+    return exchange;
+  }
+}
+
+function countFittingCalls(queue: readonly PendingCall[]): number {
+  let bytes = 0;
+  const firstExcess = queue.findIndex(({ call }, position) => {
+    bytes += BATCH_CALLS.headerBytes + call.body.length;
+    return position === CALL_BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
+  });
+  return firstExcess === -1 ? queue.length : firstExcess;
+}
+
+/** Returns the result of each call, or undefined for one that must be sent again alone. */
+function splitBatchResult(exchange: ExchangeResult, count: number): readonly (ExchangeResult | undefined)[] {
+  if (exchange.type === 'failed' || exchange.status !== 200) return new Array(count).fill(exchange);
+  const outcomes = BATCH_OUTCOMES.decode(exchange.body);
+  if (outcomes?.length === count) return outcomes.map(toExchangeResult);
+  const reason = 'the response is not from a Raft node';
+  return new Array(count).fill({ type: 'failed', sent: true, cause: 'connection', reason } satisfies ExchangeResult);
+}
+
+function toExchangeResult({ status, index, term, body }: BatchOutcome): ExchangeResult | undefined {
+  if (status === SEND_ALONE_STATUS) return undefined;
+  const headers = index === 0 ? {} : { [HEADERS.index]: String(index), [HEADERS.term]: String(term) };
+  // A copy, because callers may keep the response, or use its whole buffer.
+  return { type: 'answered', status, headers, body: new Uint8Array(body) };
+}

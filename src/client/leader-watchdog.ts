@@ -1,0 +1,50 @@
+/** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
+const WATCHDOG_INTERVAL_MS = 300;
+
+interface PendingRequest {
+  readonly server: string;
+  readonly startedMs: number;
+  readonly abortController: AbortController;
+}
+
+/**
+ * Cancels requests to a hung leader as soon as another node is elected. A paused or starved process keeps its
+ * connections open, so these requests would otherwise wait for their full timeout.
+ */
+export class LeaderWatchdog {
+  readonly #isReplaced: (server: string) => Promise<boolean>;
+  /** Requests in flight, oldest first. */
+  readonly #pending = new Set<PendingRequest>();
+  #timer: NodeJS.Timeout | undefined;
+
+  /** `isReplaced` must not reject. */
+  constructor(isReplaced: (server: string) => Promise<boolean>) {
+    this.#isReplaced = isReplaced;
+  }
+
+  /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
+  async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const request = { server, startedMs: performance.now(), abortController: new AbortController() };
+    this.#pending.add(request);
+    this.#timer ??= this.#scheduleCheck();
+    try {
+      return await send(request.abortController.signal);
+    } finally {
+      this.#pending.delete(request);
+    }
+  }
+
+  #scheduleCheck(): NodeJS.Timeout {
+    return setTimeout(() => void this.#checkOldestRequest(), WATCHDOG_INTERVAL_MS).unref();
+  }
+
+  async #checkOldestRequest(): Promise<void> {
+    const [oldest] = this.#pending;
+    if (oldest !== undefined && performance.now() - oldest.startedMs >= WATCHDOG_INTERVAL_MS) {
+      const isReplaced = await this.#isReplaced(oldest.server);
+      for (const { server, abortController } of this.#pending)
+        if (isReplaced && server === oldest.server) abortController.abort();
+    }
+    this.#timer = this.#pending.size > 0 ? this.#scheduleCheck() : undefined;
+  }
+}
