@@ -2,7 +2,7 @@ import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { listKvItems } from '../../client/kv-list.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import { nextInteger, type Prng } from '../../lib/prng.ts';
+import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import type { Action, History, Outcome } from '../check/history.ts';
@@ -10,6 +10,8 @@ import type { Action, History, Outcome } from '../check/history.ts';
 /** Clients contend for this many keys. The keys rotate, because a long history of one key is slow to check. */
 const SHARED_KEY_COUNT = 4;
 const KEY_ROTATION_MS = 3_000;
+
+const CONCURRENT_CALLS = 4;
 
 export const REQUEST_TIMEOUT_MS = 5_000;
 
@@ -27,7 +29,7 @@ export interface ChaosClientOptions {
   readonly onResponse: (type: Action['type']) => void;
 }
 
-/** Sends requests, one at a time, to the key-value store of a real cluster, and records them in the history. */
+/** Sends requests to the key-value store of a real cluster, and records them in the history. */
 export class ChaosClient {
   readonly #options: ChaosClientOptions;
   readonly #client: RaftClient;
@@ -45,26 +47,33 @@ export class ChaosClient {
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
   async run(signal: AbortSignal): Promise<void> {
-    const { prng, clientNumber, keyPrefix } = this.#options;
+    const { prng } = this.#options;
     while (!signal.aborted) {
-      const keyGeneration = Math.floor(performance.now() / KEY_ROTATION_MS);
-      const sharedKey = `${keyPrefix}shared/${keyGeneration}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
-      const value = `${clientNumber}.${++this.#valueCount}`;
-      // 40% reads, 20% puts and 10% compare-and-swaps on a shared key; 30% puts of a new key.
-      const choice = nextInteger(prng, 0, 9);
-      if (choice < 4) await this.#sendAndRecord(sharedKey, { type: 'get' });
-      else if (choice < 6) await this.#sendAndRecord(sharedKey, { type: 'put', value });
-      else if (choice < 7)
-        await this.#sendAndRecord(sharedKey, {
-          type: 'cas',
-          expect: this.#lastReadValues.get(sharedKey) ?? null,
-          value,
-        });
-      // No other client writes this key, so it must still exist at the end.
-      else await this.#sendAndRecord(`${keyPrefix}own/${value}`, { type: 'put', value });
+      // The client sends concurrent calls as a batch.
+      const callCount = nextChance(prng, 0.2) ? CONCURRENT_CALLS : 1;
+      await Promise.all(Array.from({ length: callCount }, () => this.#sendRandomRequest()));
       await sleep(nextInteger(prng, 1, 20), signal);
     }
     this.#client.close();
+  }
+
+  #sendRandomRequest(): Promise<void> {
+    const { prng, clientNumber, keyPrefix } = this.#options;
+    const keyGeneration = Math.floor(performance.now() / KEY_ROTATION_MS);
+    const sharedKey = `${keyPrefix}shared/${keyGeneration}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
+    const value = `${clientNumber}.${++this.#valueCount}`;
+    // 40% reads, 20% puts and 10% compare-and-swaps on a shared key; 30% puts of a new key.
+    const choice = nextInteger(prng, 0, 9);
+    if (choice < 4) return this.#sendAndRecord(sharedKey, { type: 'get' });
+    if (choice < 6) return this.#sendAndRecord(sharedKey, { type: 'put', value });
+    if (choice < 7)
+      return this.#sendAndRecord(sharedKey, {
+        type: 'cas',
+        expect: this.#lastReadValues.get(sharedKey) ?? null,
+        value,
+      });
+    // No other client writes this key, so it must still exist at the end.
+    return this.#sendAndRecord(`${keyPrefix}own/${value}`, { type: 'put', value });
   }
 
   async #sendAndRecord(key: string, action: Action): Promise<void> {

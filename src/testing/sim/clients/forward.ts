@@ -64,7 +64,12 @@ function simulateExchange(
   });
 }
 
-async function serveRequest(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
+/** Serves a request with the production routes. */
+export async function serveRequest(
+  service: Server,
+  clusterId: string,
+  request: Pick<ExchangeRequest, 'path' | 'headers' | 'body'>,
+): Promise<ExchangeResult> {
   const nodeInfo = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
   const routes = routesByServer.get(service) ?? createClientRoutes({ service, node: nodeInfo });
   routesByServer.set(service, routes);
@@ -83,7 +88,7 @@ async function serveRequest(service: Server, clusterId: string, request: Exchang
 
 async function callRoute(
   route: AnyRoute,
-  { headers, body = EMPTY_BYTES }: ExchangeRequest,
+  { headers, body = EMPTY_BYTES }: Pick<ExchangeRequest, 'headers' | 'body'>,
 ): Promise<RouteResponse | StreamedRouteResponse> {
   if ('handle' in route)
     return await route.handle({

@@ -1,6 +1,6 @@
 import { assert, requirePresent } from '../../../lib/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
-import { nextInteger, type Prng } from '../../../lib/prng.ts';
+import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 import { decodeSessionId, type SessionPlace } from '../../../raft/model/session-command.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
@@ -11,6 +11,7 @@ import { NEXT_RELEASE, OLD_RELEASE } from '../faults/releases.ts';
 import type { SimNode } from '../node.ts';
 import type { ClientLoad } from '../run-config.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from '../world/client-requests.ts';
+import { SimBatch } from './batch.ts';
 
 const ATTEMPTS_MAX = 10;
 
@@ -33,7 +34,7 @@ interface SentCommand {
 /** `not-done` if the command definitely had no effect; `unknown` if it may have been applied. */
 type SendResult = CommandResult | 'not-done' | 'unknown';
 
-/** A simulated client that sends requests, one at a time, to arbitrary nodes, and records them in the history. */
+/** A simulated client that sends requests, one at a time or in a batch, to arbitrary nodes, and records them in the history. */
 export class SimClient {
   readonly #clientNumber: number;
   readonly #options: SimClientOptions;
@@ -69,7 +70,7 @@ export class SimClient {
   async #sendRandomRequest(): Promise<unknown> {
     const { prng, load } = this.#options;
     const key = `key/${nextInteger(prng, 0, load.keyCount - 1)}`;
-    const choice = nextInteger(prng, 0, 19);
+    const choice = nextInteger(prng, 0, 21);
     if (choice < 7) return await this.#read(key);
     if (choice < 12) return await this.#write(key, { type: 'put', value: this.#generateValue() });
     if (choice < 15)
@@ -81,6 +82,7 @@ export class SimClient {
     if (choice < 17) return await this.#write(key, { type: 'delete' });
     if (choice < 18) return await this.#sendSeries();
     if (choice < 19) return await this.#resendEarlierCommand();
+    if (choice < 21) return await this.#sendBatch();
     // Otherwise send a transaction on one or two keys, which usually expire with a lease.
     const changes = ['a', 'b']
       .slice(nextInteger(prng, 0, 1))
@@ -90,12 +92,27 @@ export class SimClient {
     );
   }
 
+  /** Starts several reads and writes at once, as a program with concurrent calls does. */
+  async #sendBatch(): Promise<void> {
+    const { cluster, prng, load } = this.#options;
+    const batch = new SimBatch(cluster, this.#chooseNode(), load.timeoutMs, this.#sequence + 1);
+    const calls = Array.from({ length: nextInteger(prng, 2, 5) }, () => {
+      const key = `key/${nextInteger(prng, 0, load.keyCount - 1)}`;
+      return nextChance(prng, 0.5)
+        ? this.#read(key, batch)
+        : this.#write(key, { type: 'put', value: this.#generateValue() }, batch);
+    });
+    await Promise.all(calls);
+  }
+
   /** Returns whether the read succeeded. */
-  async #read(key: string): Promise<boolean> {
+  async #read(key: string, batch?: SimBatch): Promise<boolean> {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
     const checkRead = this.#options.checks.beginRead();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
-    const response = await this.#request((server) => server.query(query, 'linearizable')).catch(classifyFailure);
+    const response = await (
+      batch?.query(query) ?? this.#request((server) => server.query(query, 'linearizable'))
+    ).catch(classifyFailure);
     if (typeof response === 'string') return false;
     checkRead();
     const { value = null } = JSON.parse(decodeUtf8(response));
@@ -105,7 +122,7 @@ export class SimClient {
     return true;
   }
 
-  async #write(key: string, action: Exclude<Action, { type: 'get' }>): Promise<void> {
+  async #write(key: string, action: Exclude<Action, { type: 'get' }>, batch?: SimBatch): Promise<void> {
     const { cluster, history } = this.#options;
     const { type, ...fields } = action;
     // `set` is the next release's synonym for `put`. Clients try it as soon as any node runs that release.
@@ -113,16 +130,18 @@ export class SimClient {
       type === 'put' && this.#valueCount % 2 === 0 && cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
     const recordOutcome = history.recordCall(this.#clientNumber, key, action);
     recordOutcome(
-      toOutcome(await this.#sendWithRetries(this.#encodeAndTrack({ op: usesSetOp ? 'set' : type, key, ...fields }))),
+      toOutcome(
+        await this.#sendWithRetries(this.#encodeAndTrack({ op: usesSetOp ? 'set' : type, key, ...fields }), batch),
+      ),
     );
   }
 
   /** Sends a command. Half of the clients have a session, which lets them retry safely. */
-  async #sendWithRetries(command: Uint8Array): Promise<SendResult> {
+  async #sendWithRetries(command: Uint8Array, batch?: SimBatch): Promise<SendResult> {
     const { cluster, checks } = this.#options;
-    const request = { command, place: this.#takeSessionPlace() };
+    const request = { command, place: this.#takeSessionPlace(batch?.acknowledgedBelow) };
     const sentAtMs = cluster.clock.nowMs();
-    let sendResult = await this.#sendOnce(request);
+    let sendResult = await this.#sendOnce(request, batch);
     for (
       let attempts = 1;
       typeof sendResult === 'string' && request.place !== undefined && attempts < ATTEMPTS_MAX;
@@ -141,7 +160,12 @@ export class SimClient {
     return sendResult;
   }
 
-  #sendOnce({ command, place }: SentCommand): Promise<SendResult> {
+  #sendOnce({ command, place }: SentCommand, batch?: SimBatch): Promise<SendResult> {
+    if (batch !== undefined && place !== undefined)
+      return batch.command(command, place).then((result) => {
+        this.#options.checks.requests.onResponse(command, result);
+        return result;
+      }, classifyFailure);
     return this.#request(async (server) => {
       const result = await server.command(command, { place });
       this.#options.checks.requests.onResponse(command, result);
