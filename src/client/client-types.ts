@@ -62,7 +62,7 @@ export interface Leader {
   readonly term: number;
 }
 
-/** A client for a cluster. It finds the leader, and retries on another server when that is safe. */
+/** A client for a cluster. It finds the leader, and retries on another server when that is safe. Concurrent calls share requests. */
 export interface RaftClient extends Coordination {
   /** Reads a key of the key-value store; undefined if it does not exist. Errors: `usage`, and those of `query`. */
   get(key: string, options?: ReadOptions): Promise<string | undefined>;
@@ -91,7 +91,7 @@ export interface RaftClient extends Coordination {
   command(command: Uint8Array | string, options?: RequestCallOptions): Promise<CommandResult>;
   /**
    * Sends many commands, which are applied in order, and yields the response to each. Commands that are available at
-   * the same time share one request, which is much faster than calling `command` for each. They must not contain line
+   * the same time share one request, which is much faster than awaiting `command` for each. They must not contain line
    * feeds.
    *
    * Throws at the first command that fails, with the errors of `command`. No later command is applied, unless the
