@@ -24,7 +24,7 @@ export function drawBars(title: string, plots: readonly Bars[]): string {
       `<path d="M${LEFT} ${y(value)}H${WIDTH}" stroke="${GREY}" stroke-opacity="0.3"/>` +
       label(String(value), LEFT - 6, y(value) + 4, 'end'),
   );
-  const names = (plots[0]?.series ?? []).map(({ name }, i) => label(name, WIDTH - 60 * i, 14, 'end', COLOURS[i]));
+  const names = (plots[0]?.series ?? []).map(({ name }, i) => label(name, WIDTH - 60 * (1 - i), 14, 'end', COLOURS[i]));
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${TOP + PLOT_HEIGHT + 44}" font-family="system-ui, sans-serif" font-size="12">`,
     `<title>${title}</title>`,

@@ -1,44 +1,29 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { createDirectory, removeDirectory } from './cleanup.ts';
 import { raft } from './raft.ts';
 
-/** What a load needs to know of a cluster, of `raft` or of another system. */
-export interface Target {
-  /** Base URL of the leader. */
-  readonly leaderUrl: string;
-  readonly leaderPid: number;
-  readonly followerPids: readonly number[];
-}
-
-/** A local cluster that runs. */
-export interface BenchCluster extends Target {
+/** A running cluster of `raft cluster up`. */
+export interface BenchCluster {
   readonly dir: string;
+  readonly leaderUrl: string;
 }
 
-/**
- * Starts a cluster of `size` nodes, calls `use`, and ends the cluster whatever becomes of that. Its data lies below
- * `DIR` (the working directory unless set): the directory for temporary files may be in memory, where nothing is synced.
- */
+/** Starts a cluster of `size` nodes, calls `use`, and stops the cluster, also after an error or Ctrl-C. */
 export async function withCluster(size: number, use: (cluster: BenchCluster) => Promise<void> | void): Promise<void> {
-  const parent = mkdtempSync(join(process.env.DIR ?? process.cwd(), '.bench-'));
+  const parent = createDirectory();
   const dir = join(parent, 'cluster');
+  const stop = (): void => {
+    raft('cluster', 'down', '--dir', dir);
+  };
+  raft('cluster', 'up', '-n', String(size), '--dir', dir, '--base-port', '0', '--detach');
+  // `cluster down` needs the directory, so it must run before the exit handler that removes it.
+  process.prependOnceListener('exit', stop);
   try {
-    raft('cluster', 'up', '-n', String(size), '--dir', dir, '--base-port', '0', '--detach');
-    try {
-      const leader: { readonly url: string } = JSON.parse(raft('leader', 'show', '--dir', dir, '--json'));
-      const { nodes }: { readonly nodes: readonly { readonly url: string; readonly pid: number }[] } = JSON.parse(
-        raft('cluster', 'status', '--dir', dir, '--json'),
-      );
-      await use({
-        dir,
-        leaderUrl: leader.url,
-        leaderPid: nodes.find(({ url }) => url === leader.url)?.pid ?? 0,
-        followerPids: nodes.filter(({ url }) => url !== leader.url).map(({ pid }) => pid),
-      });
-    } finally {
-      raft('cluster', 'down', '--dir', dir);
-    }
+    const leader: { readonly url: string } = JSON.parse(raft('leader', 'show', '--dir', dir, '--json'));
+    await use({ dir, leaderUrl: leader.url });
   } finally {
-    rmSync(parent, { recursive: true, force: true });
+    process.off('exit', stop);
+    stop();
+    removeDirectory(parent);
   }
 }

@@ -3,12 +3,12 @@
  * HTTP over bare sockets, because `node:http` as a client would take as much of the machine as the cluster that is
  * measured. Prints a `LoadResult` as JSON.
  *
- *   load.ts URL CONNECTIONS SECONDS [VALUE_BYTES] [raft|etcd]
+ *   load.ts URL CONNECTIONS SECONDS [VALUE_BYTES]
  */
 import { connect } from 'node:net';
 
 /** What the load found out. Latencies are in milliseconds. */
-export interface LoadResult {
+interface LoadResult {
   readonly writes: number;
   readonly seconds: number;
   readonly p50Ms: number;
@@ -19,9 +19,8 @@ export interface LoadResult {
 
 const KEYS = 100_000;
 
-const [url = '', connections = '1', seconds = '5', valueBytes = '128', system = 'raft'] = process.argv.slice(2);
-const path = system === 'etcd' ? '/v3/kv/put' : '/raft/command';
-const value = system === 'etcd' ? base64('v'.repeat(Number(valueBytes))) : 'v'.repeat(Number(valueBytes));
+const [url = '', connections = '1', seconds = '5', valueBytes = '128'] = process.argv.slice(2);
+const value = 'v'.repeat(Number(valueBytes));
 const { hostname, port, host } = new URL(url);
 const endMs = performance.now() + Number(seconds) * 1000;
 const latenciesMs: number[] = [];
@@ -71,15 +70,8 @@ function writeUntilTheEnd(): Promise<void> {
 
 function nextRequest(): string {
   const key = `key${String(sent++ % KEYS).padStart(8, '0')}`;
-  const body =
-    system === 'etcd'
-      ? `{"key":"${base64(key)}","value":"${value}"}`
-      : `{"op":"put","key":"${key}","value":"${value}"}`;
-  return `POST ${path} HTTP/1.1\r\nHost: ${host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
-}
-
-function base64(text: string): string {
-  return Buffer.from(text).toString('base64');
+  const body = `{"op":"put","key":"${key}","value":"${value}"}`;
+  return `POST /raft/command HTTP/1.1\r\nHost: ${host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
 /** Whether a response has come in full. Every one of them carries a Content-Length. */

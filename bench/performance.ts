@@ -1,112 +1,192 @@
 /**
- * Durable writes over HTTP on a local cluster, by connections, length of the values and number of nodes; the same on etcd if
- * it is installed. Each row has a new cluster, whose leader gets all requests. Prints the tables of `docs/PERFORMANCE.md`,
- * draws `docs/performance.svg`, and asserts nothing.
+ * Compares raft with etcd over gRPC. Prints tables for `docs/PERFORMANCE.md`, and asserts nothing.
  *
- *   npm run build && npx tsx bench/performance.ts [seconds]      DIR=where the data goes (a real disk)
+ *   npx tsx bench/performance.ts [section…] [--rounds N] [--seconds S] [--warm-up S] [--chart]
  */
-import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { type Bars, drawBars } from './bars.ts';
-import { type Target, withCluster } from './cluster.ts';
-import { hasEtcd, withEtcd } from './etcd.ts';
-import type { LoadResult } from './load.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { drawBars } from './bars.ts';
+import { Cluster, PROBE_INTERVAL_MS } from './compared-cluster.ts';
+import { compareThroughput, type Point, printSetup, warmUp, withClusters } from './comparison.ts';
+import { LibraryLoad } from './library-load.ts';
+import { importRaft } from './raft.ts';
+import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
+import { runServerLoad, SERVER_LOAD_METHOD } from './server-load.ts';
+import { KIND_TITLES, KINDS } from './workload.ts';
 
-const LOAD = join(import.meta.dirname, 'load.ts');
 const PICTURE = join(import.meta.dirname, '../docs/performance.svg');
-/** Of the processor times in /proc. */
-const TICK_US = 10_000;
+const LEVELS = [1, 16, 64, 256];
+const FIRST_CALLS = 500;
+const COLD_SECONDS = 5;
+/** The unit of the CPU times in /proc. */
+const TICK_MS = 10;
 
-const seconds = process.argv[2] ?? '5';
-const systems = hasEtcd() ? (['raft', 'etcd'] as const) : (['raft'] as const);
-type System = (typeof systems)[number];
+const SECTIONS = new Map([
+  ['server', compareServers],
+  ['library', compareLibraries],
+  ['tls', compareTls],
+  ['idle', compareIdle],
+  ['cold', compareColdStart],
+  ['failover', compareFailover],
+]);
 
-interface Setup {
-  readonly connections: number;
-  readonly valueBytes: number;
-  readonly nodes: number;
+const { settings, positionals } = parseSettings();
+const sections = (positionals.length === 0 ? [...SECTIONS.keys()] : positionals).map((name) => {
+  const section = SECTIONS.get(name);
+  if (section === undefined) throw new Error(`Unknown section "${name}". Use: ${[...SECTIONS.keys()].join(', ')}.`);
+  return section;
+});
+printSetup(settings);
+for (const section of sections) await section();
+
+function compareServers(): Promise<void> {
+  console.log(`\n## Server\n\nAll requests go to the leader. ${SERVER_LOAD_METHOD}`);
+  return withClusters({}, async (clusters) => {
+    const points = await compareThroughput((system, load) => runServerLoad(clusters[system], load), LEVELS, settings);
+    if (settings.chart) writeFileSync(PICTURE, drawThroughput(points));
+  });
 }
 
-interface Row {
-  readonly system: System;
-  readonly setup: Setup;
-  readonly writesPerSecond: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  /** Processor time of the leader and of one follower for a write, in microseconds. */
-  readonly leaderUs: number;
-  readonly followerUs: number;
-  /** Memory of the leader at the end. */
-  readonly memoryMib: number;
-}
-
-const USUAL: Setup = { connections: 64, valueBytes: 128, nodes: 3 };
-
-const pictures = [
-  await compare('connections', 'connections', [1, 4, 16, 64, 256]),
-  await compare('bytes in a value', 'valueBytes', [16, 1_024, 16_384]),
-  await compare('nodes', 'nodes', [1, 3, 5]),
-];
-writeFileSync(PICTURE, drawBars('Durable writes a second', pictures));
-
-async function compare(title: string, field: keyof Setup, values: readonly number[]): Promise<Bars> {
-  console.log(`\n| ${title} | | writes/s | p50 ms | p99 ms | leader us | follower us | leader MiB |`);
-  console.log('|---:|---|---:|---:|---:|---:|---:|---:|');
-  const rows: Row[] = [];
-  for (const value of values)
-    for (const system of systems) {
-      const row = await measure(system, { ...USUAL, [field]: value });
-      rows.push(row);
-      const { writesPerSecond, p50Ms, p99Ms, leaderUs, followerUs, memoryMib } = row;
-      const times = [p50Ms.toFixed(1), p99Ms.toFixed(1), leaderUs.toFixed(0), followerUs.toFixed(0)];
-      const cells = [value, system, Math.round(writesPerSecond), ...times, memoryMib.toFixed(0)];
-      console.log(`| ${cells.join(' | ')} |`);
-    }
-  const series = systems.map((name) => ({
-    name,
-    values: rows.filter(({ system }) => system === name).map((row) => row.writesPerSecond),
+function drawThroughput(points: readonly Point[]): string {
+  const plots = KINDS.map((kind) => ({
+    title: `${KIND_TITLES[kind]} in flight`,
+    labels: LEVELS.map(String),
+    series: (['raft', 'etcd'] as const).map((name) => ({
+      name,
+      values: points
+        .filter((point) => point.kind === kind)
+        .map(({ rounds }) => computeMedian(rounds.map((round) => round[name].perSecond))),
+    })),
   }));
-  return { title, labels: values.map(String), series };
+  return drawBars('Requests a second', plots);
 }
 
-async function measure(system: System, setup: Setup): Promise<Row> {
-  const rows: Row[] = [];
-  const use = async (target: Target): Promise<void> => {
-    const before = timesOf(target);
-    const args = [target.leaderUrl, setup.connections, seconds, setup.valueBytes, system].map(String);
-    const { stdout } = await promisify(execFile)(process.execPath, [...process.execArgv, LOAD, ...args]);
-    const load: LoadResult = JSON.parse(stdout);
-    if (load.errors > 0) throw new Error(`${system} refused ${load.errors} writes.`);
-    const after = timesOf(target);
-    rows.push({
-      system,
-      setup,
-      p50Ms: load.p50Ms,
-      p99Ms: load.p99Ms,
-      writesPerSecond: load.writes / load.seconds,
-      leaderUs: (after.leaderUs - before.leaderUs) / load.writes,
-      followerUs: (after.followerUs - before.followerUs) / load.writes,
-      memoryMib: memoryMibOf(target.leaderPid),
+function compareLibraries(): Promise<void> {
+  console.log(
+    '\n## Client library\n\n`createClient` gets all three addresses, the leader first. The npm package `etcd3` gets ' +
+      'only the leader, which is its best case. Each runs in its own process, and both write the same keys.',
+  );
+  return withClusters({}, async (clusters) => {
+    await using raft = new LibraryLoad(clusters.raft);
+    await using etcd = new LibraryLoad(clusters.etcd);
+    const loads = { raft, etcd };
+    await compareThroughput((system, load) => loads[system].run(load), LEVELS, settings);
+    const rounds = await alternate(settings.rounds, (system) => loads[system].timeFirstCalls(FIRST_CALLS));
+    printHeader();
+    printRow([`${FIRST_CALLS} concurrent first writes of a new client, ms`, ...formatMedians(rounds, (ms) => ms)]);
+  });
+}
+
+function compareTls(): Promise<void> {
+  console.log(
+    '\n## TLS\n\nAll connections use TLS with client certificates, also between the nodes. wrk and h2load cannot send ' +
+      'a certificate, so the load comes from `createClient` and `etcd3`: compare it with that of the client libraries.',
+  );
+  return withClusters({ tls: true }, async (clusters) => {
+    await using raft = new LibraryLoad(clusters.raft);
+    await using etcd = new LibraryLoad(clusters.etcd);
+    await compareThroughput((system, load) => ({ raft, etcd })[system].run(load), [64], settings);
+  });
+}
+
+function compareIdle(): Promise<void> {
+  const { rounds, seconds, idleSeconds } = settings;
+  console.log(`\n## Idle\n\nA new cluster idles for ${idleSeconds} s a round. The load is 64 writes in flight.`);
+  return withClusters({}, async (clusters) => {
+    const idle = await alternate(rounds, async (system) => {
+      const cluster = clusters[system];
+      const leader = await cluster.waitForLeader();
+      const startCpuMs = readCpuMs(cluster);
+      const startMs = performance.now();
+      await sleep(idleSeconds * 1000);
+      const cpuPercent = (100 * (readCpuMs(cluster) - startCpuMs)) / (performance.now() - startMs);
+      return { cpuPercent, rssMib: readRssMib(leader.pid) };
     });
-  };
-  await (system === 'etcd' ? withEtcd(setup.nodes, use) : withCluster(setup.nodes, use));
-  const [row] = rows;
-  if (row === undefined) throw new Error('Nothing was measured.');
-  return row;
+    await warmUp((system, load) => runServerLoad(clusters[system], load), settings);
+    const loaded = await alternate(rounds, async (system) => {
+      await runServerLoad(clusters[system], { kind: 'write', inFlight: 64, seconds });
+      return readRssMib((await clusters[system].waitForLeader()).pid);
+    });
+    printHeader();
+    printRow(['CPU of three idle nodes, % of a core', ...formatMedians(idle, ({ cpuPercent }) => cpuPercent, 1)]);
+    printRow(['RSS of the idle leader, MiB', ...formatMedians(idle, ({ rssMib }) => rssMib)]);
+    printRow(['RSS of the leader after load, MiB', ...formatMedians(loaded, (rssMib) => rssMib)]);
+  });
 }
 
-function timesOf({ leaderPid, followerPids }: Target): { leaderUs: number; followerUs: number } {
-  const total = followerPids.reduce((sum, pid) => sum + processorUsOf(pid), 0);
-  return { leaderUs: processorUsOf(leaderPid), followerUs: total / Math.max(1, followerPids.length) };
+function readCpuMs({ nodes }: Cluster): number {
+  return nodes.reduce((sum, { pid }) => {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
+    return sum + (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+  }, 0);
 }
 
-function processorUsOf(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
-  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
-}
-
-function memoryMibOf(pid: number): number {
+function readRssMib(pid: number | undefined): number {
   return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024;
+}
+
+async function compareColdStart(): Promise<void> {
+  console.log(
+    '\n## Cold start\n\nEach round starts a new cluster, and sends it 64 writes in flight without a warm-up.',
+  );
+  const rounds = await alternate(settings.rounds, async (system) => {
+    await using cluster = await Cluster.create(system);
+    const startMs = await time(() => cluster.start());
+    return { startMs, rates: await measureFirstSeconds(cluster) };
+  });
+  printHeader();
+  printRow(['from process start to the first write, ms', ...formatMedians(rounds, ({ startMs }) => startMs)]);
+  for (let i = 0; i < COLD_SECONDS; i++)
+    printRow([`writes in second ${i + 1}`, ...formatMedians(rounds, ({ rates }) => rates[i] ?? Number.NaN)]);
+}
+
+/** Samples the leader's index during one load, because wrk reports only totals, and five loads would reconnect. */
+async function measureFirstSeconds(cluster: Cluster): Promise<number[]> {
+  const leader = await cluster.waitForLeader();
+  const takeSample = async () => ({ index: (await cluster.fetchStatus(leader)).index, atMs: performance.now() });
+  const first = await takeSample();
+  const [samples] = await Promise.all([
+    Promise.all(Array.from({ length: COLD_SECONDS }, (_, i) => sleep(1000 * (i + 1)).then(takeSample))),
+    // The load must outlast the last sample.
+    runServerLoad(cluster, { kind: 'write', inFlight: 64, seconds: COLD_SECONDS + 1 }),
+  ]);
+  return samples.map(({ index, atMs }, i) => {
+    const previous = samples[i - 1] ?? first;
+    return (1000 * (index - previous.index)) / (atMs - previous.atMs);
+  });
+}
+
+async function compareFailover(): Promise<void> {
+  const { DEFAULT_TIMING } = await importRaft();
+  console.log(
+    `\n## Failover\n\nEach round kills the leader with SIGKILL. Then a write goes to one of the other nodes every ` +
+      `${PROBE_INTERVAL_MS} ms. Each system has its default timing, which largely determines the result: the minimum ` +
+      `election timeout is ${DEFAULT_TIMING.electionTimeoutMsMin} ms in raft, and 1000 ms in etcd.`,
+  );
+  await withClusters({}, async (clusters) => {
+    await warmUp((system, load) => runServerLoad(clusters[system], load), settings);
+    const rounds = await alternate(settings.rounds, (system) => timeFailover(clusters[system]));
+    printHeader();
+    printRow(['time without an accepted write, ms', ...formatMedians(rounds, (ms) => ms)]);
+  });
+}
+
+async function timeFailover(cluster: Cluster): Promise<number> {
+  // A random pause spreads the kills over the heartbeat interval.
+  await sleep(1000 + 100 * Math.random());
+  const leader = await cluster.waitForLeader();
+  const gapMs = await time(async () => {
+    await leader.kill();
+    await cluster.waitForWrite(cluster.nodes.filter((node) => node !== leader));
+  });
+  leader.start();
+  await cluster.waitForLeader();
+  return gapMs;
+}
+
+async function time(work: () => Promise<void>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return performance.now() - startMs;
 }

@@ -1,7 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
-const RUN = join(import.meta.dirname, '../bin/run.js');
+/** The checkout whose build is measured. */
+const CHECKOUT = resolve(process.env.RAFT_DIR ?? join(import.meta.dirname, '..'));
+const RUN = join(CHECKOUT, 'bin/run.js');
+
+/** Imports the built library, as its users get it. */
+export function importRaft(): Promise<typeof import('../src/index.ts')> {
+  return import(pathToFileURL(join(CHECKOUT, 'dist/index.js')).href);
+}
 
 /**
  * This process's environment without certificates that every start of Node would read first (40 ms for a usual file of

@@ -1,0 +1,193 @@
+/** Three nodes of raft or of etcd as child processes, each system with its default settings. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once, setMaxListeners } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createDirectory, killOnExit, killProcess, removeDirectory } from './cleanup.ts';
+import type { TlsFiles } from './clients.ts';
+import type { Distance } from './distance.ts';
+import { fetchStatus, type Status, sendWrite } from './probes.ts';
+import { plainEnvironment, raft, raftArguments } from './raft.ts';
+import type { System } from './rounds.ts';
+
+const IDS = [1, 2, 3];
+const WAIT_MS_MAX = 30_000;
+export const PROBE_INTERVAL_MS = 10;
+
+export interface ClusterOptions {
+  readonly tls?: boolean;
+  readonly distance?: Distance;
+}
+
+interface Member {
+  readonly id: number;
+  readonly dataDir: string;
+  readonly url: string;
+  readonly peerUrl: string;
+  /** The address at which the other nodes reach `peerUrl`. */
+  readonly advertisedUrl: string;
+  /** With TLS, etcd serves gRPC through Go's slower HTTP server unless HTTP has an address of its own. */
+  readonly httpUrl: string;
+  readonly tls: TlsFiles | undefined;
+}
+
+class Node {
+  readonly url: string;
+  readonly #command: readonly string[];
+  #process: ChildProcess | undefined;
+
+  constructor(url: string, command: readonly string[]) {
+    this.url = url;
+    this.#command = command;
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
+  start(): void {
+    const [program = '', ...args] = this.#command;
+    const child = killOnExit(spawn(program, args, { env: plainEnvironment(), stdio: ['ignore', 'ignore', 'pipe'] }));
+    let log = '';
+    child.stderr?.on('data', (bytes) => {
+      log = `${log}${bytes}`.slice(-2_000);
+    });
+    child.once('close', () => {
+      if (!child.killed) throw new Error(`The node at ${this.url} exited:\n${log}`);
+    });
+    this.#process = child;
+  }
+
+  async kill(): Promise<void> {
+    if (this.#process !== undefined) await killProcess(this.#process);
+  }
+}
+
+export class Cluster implements AsyncDisposable {
+  readonly system: System;
+  readonly directory: string;
+  readonly nodes: readonly Node[];
+  /** For clients. */
+  readonly tls: TlsFiles | undefined;
+
+  private constructor(system: System, directory: string, nodes: readonly Node[], tls: TlsFiles | undefined) {
+    this.system = system;
+    this.directory = directory;
+    this.nodes = nodes;
+    this.tls = tls;
+  }
+
+  /** Prepares addresses and certificates. Starting is a separate step, so that it can be timed. */
+  static async create(system: System, { tls = false, distance }: ClusterOptions = {}): Promise<Cluster> {
+    const directory = createDirectory();
+    const authority = join(directory, 'tls');
+    if (tls) raft('tls', 'init', authority);
+    const urls = (await findFreePorts(3 * IDS.length)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
+    const members: Member[] = [];
+    for (const id of IDS) {
+      const [url = '', secondUrl = '', httpUrl = ''] = urls.splice(0, 3);
+      const peerUrl = system === 'raft' ? url : secondUrl;
+      const advertisedUrl = (await distance?.to(peerUrl)) ?? peerUrl;
+      const files = tls ? issueCertificate(authority, `--node=${id}`, '--host=127.0.0.1') : undefined;
+      members.push({ id, dataDir: join(directory, String(id)), url, peerUrl, advertisedUrl, httpUrl, tls: files });
+    }
+    const peers = members.map(({ id, advertisedUrl }) => `${id}=${advertisedUrl}`).join(',');
+    const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
+    const nodes = members.map((member) => new Node(member.url, buildCommand(member, peers)));
+    return new Cluster(
+      system,
+      directory,
+      nodes,
+      tls ? issueCertificate(authority, 'bench', '--role=write') : undefined,
+    );
+  }
+
+  /** Resolves when the cluster has accepted its first write. */
+  start(): Promise<void> {
+    for (const node of this.nodes) node.start();
+    return this.waitForWrite(this.nodes);
+  }
+
+  /** Attempts overlap, because a write that was forwarded to a dead leader fails only after a long timeout. */
+  async waitForWrite(nodes: readonly Node[]): Promise<void> {
+    const accepted = new AbortController();
+    const { signal } = accepted;
+    setMaxListeners(0, signal);
+    const endMs = performance.now() + WAIT_MS_MAX;
+    let lastError: unknown;
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      if (performance.now() > endMs) {
+        accepted.abort();
+        throw new Error(`${this.system} accepts no writes.`, { cause: lastError });
+      }
+      sendWrite(this.system, nodes[attempt % nodes.length]?.url ?? '', this.tls, signal).then(
+        () => accepted.abort(),
+        (error) => {
+          lastError = error;
+        },
+      );
+      await sleep(PROBE_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  /** Also waits until all nodes have applied the same entries, so that no load pays for the one before it. */
+  async waitForLeader(): Promise<Node> {
+    const endMs = performance.now() + WAIT_MS_MAX;
+    while (performance.now() < endMs) {
+      const statuses = await Promise.all(this.nodes.map((node) => this.fetchStatus(node))).catch(() => []);
+      const leader = this.nodes.find((_, i) => statuses[i]?.isLeader);
+      if (leader !== undefined && new Set(statuses.map(({ index }) => index)).size === 1) return leader;
+      await sleep(50);
+    }
+    throw new Error(`${this.system} has no leader that all nodes follow.`);
+  }
+
+  fetchStatus({ url }: Node): Promise<Status> {
+    return fetchStatus(this.system, url, this.tls);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.kill()));
+    removeDirectory(this.directory);
+  }
+}
+
+function buildRaftCommand({ id, dataDir, url, advertisedUrl, tls }: Member, peers: string): string[] {
+  return [
+    process.execPath,
+    ...raftArguments('node', 'run', `--id=${id}`, `--data-dir=${dataDir}`, `--peers=${peers}`),
+    ...[`--listen=${new URL(url).host}`, `--advertise=${advertisedUrl}`],
+    ...(tls === undefined ? [] : [`--tls=${tls.identity}`]),
+  ];
+}
+
+function buildEtcdCommand({ id, dataDir, url, peerUrl, advertisedUrl, httpUrl, tls }: Member, peers: string): string[] {
+  const command = [
+    ...['etcd', `--name=${id}`, `--data-dir=${dataDir}`, `--initial-cluster=${peers}`, '--log-level=error'],
+    ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
+    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${advertisedUrl}`],
+    // etcd keeps every revision, so a long run could exceed the default of 2 GiB.
+    `--quota-backend-bytes=${8 * 2 ** 30}`,
+  ];
+  if (tls === undefined) return command;
+  const tlsFlags = ['--', '--peer-'].flatMap((prefix) => [
+    ...[`${prefix}cert-file=${tls.identity}`, `${prefix}key-file=${tls.identity}`],
+    ...[`${prefix}trusted-ca-file=${tls.authority}`, `${prefix}client-cert-auth`],
+  ]);
+  return [...command, ...tlsFlags, `--listen-client-http-urls=${httpUrl}`];
+}
+
+/** etcd gets certificates from `raft tls` too, so that both systems have the same kind of key. */
+function issueCertificate(directory: string, ...args: readonly string[]): TlsFiles {
+  const { file }: { readonly file: string } = JSON.parse(raft('tls', 'issue', ...args, '--ca', directory, '--json'));
+  return { authority: join(directory, 'ca.crt'), identity: file };
+}
+
+async function findFreePorts(count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
+}

@@ -1,0 +1,35 @@
+/** What every load sends, and what it reports. */
+export const KINDS = ['write', 'read'] as const;
+export type Kind = (typeof KINDS)[number];
+export const KIND_TITLES = { write: 'durable writes', read: 'linearizable reads' } as const;
+
+export const KEY = 'key';
+export const KEYS = 100_000;
+export const VALUE = 'v'.repeat(128);
+
+export interface Load {
+  readonly kind: Kind;
+  readonly inFlight: number;
+  readonly seconds: number;
+}
+
+export interface Throughput {
+  readonly perSecond: number;
+  readonly p99Ms: number;
+}
+
+const RANGE_REQUEST = Buffer.concat([Buffer.of(0x0a, KEY.length), Buffer.from(KEY)]);
+/** The value is field 2, and its length of 128 takes two bytes as a varint. */
+const PUT_REQUEST = Buffer.concat([RANGE_REQUEST, Buffer.of(0x12, 0x80, 0x01), Buffer.from(VALUE)]);
+
+/** The gRPC calls for etcd, encoded by hand because h2load sends a file. */
+export const GRPC_CALLS = {
+  write: { path: '/etcdserverpb.KV/Put', body: encodeGrpcFrame(PUT_REQUEST) },
+  read: { path: '/etcdserverpb.KV/Range', body: encodeGrpcFrame(RANGE_REQUEST) },
+} as const;
+
+function encodeGrpcFrame(message: Buffer): Buffer {
+  const header = Buffer.alloc(5);
+  header.writeUInt32BE(message.length, 1);
+  return Buffer.concat([header, message]);
+}
