@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { createClient } from '../../../src/client/client.ts';
 import { fetchNodeStatuses } from '../../../src/client/fetch-statuses.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
@@ -9,8 +10,7 @@ it('a cluster that began again from one node, and the old majority behind a brok
   const [lost, ...majority] = cluster.nodes;
   const [other] = majority;
   if (lost === undefined || other === undefined) throw new Error('There are three');
-  const kv = (url: string, ...words: readonly string[]) => raft(['kv', ...words, '--server', url]);
-  expect((await kv(lost.url, 'put', 'before', 'yes')).code).toBe(0);
+  await put(lost.url, 'before');
   await cluster.kill(lost);
   expect((await raft(['recover', 'apply', lost.dataDir])).code).toBe(0);
 
@@ -21,17 +21,23 @@ it('a cluster that began again from one node, and the old majority behind a brok
     const [status] = await fetchNodeStatuses([lost.url], {});
     return status?.role === 'leader' ? true : undefined;
   });
-  expect((await kv(lost.url, 'put', 'new', 'yes')).code).toBe(0);
-  expect((await kv(other.url, 'put', 'old', 'yes')).code).toBe(0);
+  await put(lost.url, 'new');
+  await put(other.url, 'old');
   await eventually('the old nodes refuse it', () =>
     /belongs to cluster/.test(cluster.outputOf(other)) ? true : undefined,
   );
 
-  const keysOf = async (url: string) =>
-    (await kv(url, 'list', '--json')).stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line).key);
   expect(await keysOf(lost.url)).toEqual(['before', 'new']);
   expect(await keysOf(other.url)).toEqual(['before', 'old']);
 });
+
+/** Each call has a new client, which takes the cluster of that node for its own. */
+async function put(url: string, key: string): Promise<void> {
+  using client = createClient({ servers: url, timeoutMs: 60_000 });
+  await client.put(key, 'yes');
+}
+
+async function keysOf(url: string): Promise<readonly string[]> {
+  using client = createClient({ servers: url, timeoutMs: 60_000 });
+  return [...(await client.list()).keys()];
+}

@@ -60,25 +60,28 @@ describe('watchers of five nodes', () => {
 it('raft kv watch prints each change, waits while the majority is dead, and ends after --count changes', async () => {
   const cluster = await RealCluster.start(3);
   const server = ['--server', urls(cluster).join(',')];
-  const on = (...args: readonly string[]) => raft(['kv', ...args, '--timeout', '60', ...server]);
-  await on('put', 'greeting', 'before');
+  const { client } = cluster;
+  const cas = (old: string, value: string) =>
+    client.command(JSON.stringify({ op: 'cas', key: 'greeting', expect: old, value }));
+  await client.put('greeting', 'before');
   const command = startRaft(['kv', 'watch', 'greeting', '--count', '3', '--timeout', '0.5', ...server]);
   const started = await command.line(/^Watching greeting from index \d+\./);
-  await on('put', 'greeting', 'hello world');
-  await on('put', 'other', 'not seen');
-  await on('cas', 'greeting', 'wrong', 'not seen');
-  await on('cas', 'greeting', 'hello world', 'goodbye');
+  await client.put('greeting', 'hello world');
+  await client.put('other', 'not seen');
+  await cas('wrong', 'not seen');
+  await cas('hello world', 'goodbye');
   const dead = cluster.nodes.slice(0, 2);
   await Promise.all(dead.map((node) => cluster.kill(node)));
   await command.line(/^Reconnecting: /);
   for (const node of dead) cluster.restart(node);
   await cluster.leader();
-  await on('delete', 'greeting');
+  await client.delete('greeting');
   const { code, stdout } = await command.ended;
   expect(code).toBe(0);
   expect(stdout).toMatch(/^\d+ put greeting hello world\n\d+ put greeting goodbye\n\d+ delete greeting\n$/);
   expect(/^\d+/.exec(stdout)?.[0]).toBe(/\d+/.exec(started)?.[0]);
-  const again = await on('watch', '--prefix', 'greet', '--from', '1', '--count', '1', '--json');
+  const first = ['--prefix', 'greet', '--from', '1', '--count', '1', '--json'];
+  const again = await raft(['kv', 'watch', ...first, '--timeout', '60', ...server]);
   expect(again).toMatchObject({ code: 0, stderr: '' });
   expect(JSON.parse(again.stdout)).toEqual({
     type: 'put',

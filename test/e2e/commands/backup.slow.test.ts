@@ -12,7 +12,7 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   const dir = `${cluster.dir}-backup`;
   const first = cluster.start('backup', dir);
   await first.line(/Following/);
-  await cluster.do('kv put c/limit 100');
+  await cluster.put({ 'c/limit': '100' });
   first.child.kill('SIGKILL');
   const good = await json(cluster.run('kv', 'put', 'c/mode', 'safe', '--json'));
   const at = new Date().toISOString();
@@ -44,7 +44,8 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
   const dir = `${cluster.dir}-backup`;
-  await cluster.do('kv put a 1', `backup ${dir} --once`);
+  await cluster.put({ a: '1' });
+  await cluster.do(`backup ${dir} --once`);
   const file = (end: string) => join(dir, readdirSync(dir).find((name) => name.endsWith(end)) ?? end);
   const [seen, other] = [file('.incarnation'), join(dir, 'other.incarnation')];
   renameSync(seen, other);
@@ -57,13 +58,15 @@ it('a backup continues only with nodes that it has seen, and replaces a damaged 
   });
   renameSync(other, seen);
   renameSync(`${anchor}.hidden`, anchor);
-  await cluster.do('kv put a 2', `backup ${dir} --once`);
+  await cluster.put({ a: '2' });
+  await cluster.do(`backup ${dir} --once`);
 
   truncateSync(file('.snapshot'), 20);
   expect((await raft(['backup', 'list', dir])).code).toBe(65);
   // Now the last entry proves the cluster.
   renameSync(seen, other);
-  await cluster.do('kv put a 3', `backup ${dir} --once`);
+  await cluster.put({ a: '3' });
+  await cluster.do(`backup ${dir} --once`);
   expect((await raft(['snapshot', 'inspect', dir])).code).toBe(0);
 });
 

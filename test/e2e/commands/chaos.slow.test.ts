@@ -69,10 +69,12 @@ it('a healthy cluster passes chaos, and is whole and clean afterwards', async ()
 it('chaos reports an acknowledged write that is gone, also after Ctrl-C', async () => {
   const chaos = cluster.start('chaos', '--duration', '600', '--json');
   await chaos.line(/"fault"/);
+  using client = await cluster.connect();
   let key = '';
   await eventually('a client has written a key of its own', async () => {
-    const { stdout } = await cluster.run('kv', 'list', 'chaos/', '--json');
-    key = /chaos\/\w+\/own\/[\d.]+/.exec(stdout)?.[0] ?? '';
+    // A fault may keep the cluster from answering.
+    const values = await client.list('chaos/').catch(() => new Map<string, string>());
+    key = [...values.keys()].find((each) => /^chaos\/\w+\/own\/[\d.]+$/.test(each)) ?? '';
     return key !== '';
   });
   await cluster.do(`kv delete ${key}`);

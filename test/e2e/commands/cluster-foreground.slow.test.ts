@@ -15,7 +15,7 @@ describe('a cluster in the foreground', () => {
   it('shows and stops new nodes, and does not report a removed one as failed', async () => {
     await using cluster = await TestCluster.create();
     const up = await startUp(cluster, 1);
-    await cluster.do('kv put kept yes');
+    await cluster.put({ kept: 'yes' });
     const shown = up.line(/^node2 \| .* this node is now a voter \(configuration \d+\)$/);
     const gone = up.line(/^node1 was removed from the cluster, and has stopped\.$/);
 

@@ -42,7 +42,8 @@ it('a cluster starts without the node whose certificate has expired, and says wh
 
 it('a cluster starts without the node that has lost its data, and does not call it a follower', async () => {
   await using cluster = await TestCluster.up(3);
-  await cluster.do('kv put color blue', 'cluster down');
+  await cluster.put({ color: 'blue' });
+  await cluster.do('cluster down');
   await rm((await cluster.node('node2')).dataDir, { recursive: true });
 
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({

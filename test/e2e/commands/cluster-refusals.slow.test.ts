@@ -2,6 +2,7 @@ import { mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createClient } from '../../../src/client/client.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 
 it('the error for a missing cluster names only flags that the command has', async () => {
@@ -41,7 +42,8 @@ describe('a cluster of three', () => {
   /** One stopped cluster for these tests, which depend on their order. */
   beforeAll(async () => {
     cluster = await TestCluster.up(3);
-    await cluster.do('kv put a 1', 'kv put b 2', 'cluster down');
+    await cluster.put({ a: '1', b: '2' });
+    await cluster.do('cluster down');
   });
 
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -129,10 +131,10 @@ describe('a cluster of three', () => {
     await damage('node2');
     await cluster.do('cluster up --detach');
 
+    using node2 = createClient({ servers: (await cluster.node('node2')).url });
     await eventually('node2 has everything', async () => {
-      const { url } = await cluster.node('node2');
-      const { stdout } = await cluster.run('kv', 'get', 'b', '--stale', '--server', url);
-      return stdout === '2';
+      const value = await node2.get('b', { consistency: 'stale' }).catch(() => undefined);
+      return value === '2';
     });
     expect(await cluster.pids()).toHaveLength(3);
     expect(await readdir((await cluster.node('node2')).dataDir)).toContain('before-rejoin-1');

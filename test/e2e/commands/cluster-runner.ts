@@ -1,11 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createClient } from '../../../src/client/client.ts';
+import type { RaftClient } from '../../../src/client/client-types.ts';
 import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { parseNodeStatus } from '../../../src/client/survey.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { readCluster } from '../../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
 import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/node-process.ts';
+import { toTargetCluster } from '../../../src/operate/target-cluster.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { type Ended, patient, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
 
@@ -57,6 +60,24 @@ export class TestCluster {
     const command = startRaft([...args, '--dir', this.dir], { group: 'own' });
     this.#started.push(command);
     return command;
+  }
+
+  /** A client for what a test prepares or waits for. Unlike a command, it starts no process. */
+  async connect(): Promise<RaftClient> {
+    const { servers, clusterId, credentials } = toTargetCluster(await this.read());
+    return createClient({ servers, clusterId, credentials, timeoutMs: WAIT_MS });
+  }
+
+  /** Writes keys one after the other, for tests that are not about `raft kv put`. */
+  async put(values: Readonly<Record<string, string>>): Promise<void> {
+    using client = await this.connect();
+    for (const [key, value] of Object.entries(values)) await client.put(key, value);
+  }
+
+  /** Reads a key, for tests that are not about `raft kv get`. */
+  async get(key: string): Promise<string | undefined> {
+    using client = await this.connect();
+    return await client.get(key);
   }
 
   async read(): Promise<Cluster> {

@@ -59,7 +59,7 @@ describe('a value on the command line', () => {
 });
 
 describe('commands from standard input', () => {
-  const lastIndex = async () => JSON.parse((await node.run('status', '--json')).stdout).nodes[0].lastIndex;
+  const lastIndex = async () => JSON.parse(await (await fetch(`${node.url}/raft/status`)).text()).lastIndex;
   const send = (input: string | Uint8Array) => raft(patient(['command', '-', '--server', node.url]), { input });
   /** Sends a file as `< FILE` does. */
   const sendFile = (content: string) => {

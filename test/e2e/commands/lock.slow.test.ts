@@ -50,10 +50,10 @@ describe('raft lock', () => {
     const ann = lock('job --owner ann --ttl 1m', 'sh', '-c', 'trap "exit 9" TERM; sleep 100 & echo ready; wait');
     await ann.line(/ready/);
     const bob = lock('job --owner bob --ttl 1m', 'true');
-    await eventually('bob waits', async () =>
-      (await cluster.run('lock', '--list', 'job', '--json')).stdout.includes('"waiting":1'),
-    );
+    using client = await cluster.connect();
+    await eventually('bob waits', async () => (await client.locks('job'))[0]?.waiting === 1);
 
+    expect((await cluster.run('lock', '--list', 'job', '--json')).stdout).toContain('"waiting":1');
     expect(await lock('job --try', 'true').ended).toMatchObject({
       code: 3,
       stderr: expect.stringContaining('held by ann'),
@@ -122,7 +122,7 @@ it('an interrupted job leaves the nodes that it has started running', async () =
 });
 
 it('a transaction is one entry for watches and for the log tools', async () => {
-  await cluster.do('kv put guard yes');
+  await cluster.put({ guard: 'yes' });
   const input = '\ufeff{"changes":[{"op":"put","key":"t/a=b","value":"1"}]}\r\n';
   const sent = await raft(['kv', 'txn', '-', '--if', 'guard=yes', '--put', 't/c=x=y', '--json', '--dir', cluster.dir], {
     input,
@@ -148,7 +148,9 @@ it('a key lives for its time, or as long as its client', async () => {
 
   expect((await kept.ended).code).toBe(0);
   expect((await cluster.run('kv', 'get', 'kept')).code).toBe(3);
-  await eventually('it expires', async () => (await cluster.run('kv', 'get', 'brief')).code === 3);
+  using client = await cluster.connect();
+  await eventually('it expires', async () => (await client.get('brief')) === undefined);
+  expect((await cluster.run('kv', 'get', 'brief')).code).toBe(3);
 });
 
 it('examples/scheduled-jobs.ts: another process runs the job when the leading one dies', async () => {

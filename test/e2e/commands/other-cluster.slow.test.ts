@@ -15,8 +15,11 @@ beforeAll(async () => {
   before = await TestCluster.create('before');
   after = await TestCluster.create('after');
   port = requirePresent((await findFreePorts(1))[0], 'a port');
-  await before.do(`cluster up -n 1 --base-port ${port} --detach`, 'kv put owner before', 'cluster down');
-  await after.do(`cluster up -n 1 --base-port ${port} --detach`, 'kv put owner after');
+  await before.do(`cluster up -n 1 --base-port ${port} --detach`);
+  await before.put({ owner: 'before' });
+  await before.do('cluster down');
+  await after.do(`cluster up -n 1 --base-port ${port} --detach`);
+  await after.put({ owner: 'after' });
 });
 
 afterAll(async () => {
@@ -41,7 +44,7 @@ describe('a cluster directory whose addresses another cluster uses', () => {
       /^Error: The cluster in .*before is stopped, and another one uses its addresses: node1, process \d+,/,
     );
     expect(code).toBe(78);
-    expect((await after.run('kv', 'get', 'owner')).stdout).toBe('after');
+    expect(await after.get('owner')).toBe('after');
   });
 
   it('saves no backup of the other one', async () => {

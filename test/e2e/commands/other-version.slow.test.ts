@@ -8,7 +8,8 @@ import { raft } from './runner.ts';
 
 it('a node ends with 78 if another version wrote its data, changes nothing, and stays a member', async () => {
   await using cluster = await TestCluster.up(3);
-  await cluster.do('kv put color blue', 'cluster stop node3');
+  await cluster.put({ color: 'blue' });
+  await cluster.do('cluster stop node3');
   const { dataDir, id } = await cluster.node('node3');
   const file = join(dataDir, 'node.json');
   const { checksum: _, ...identity } = JSON.parse(readFileSync(file, 'utf8'));
@@ -26,7 +27,8 @@ it('a node ends with 78 if another version wrote its data, changes nothing, and 
 
 it('a damaged node stays a member if the leader would not admit it again', async () => {
   await using cluster = await TestCluster.up(3);
-  await cluster.do('kv put color blue', 'cluster stop node3');
+  await cluster.put({ color: 'blue' });
+  await cluster.do('cluster stop node3');
   const { dataDir, id, url } = await cluster.node('node3');
   writeFileSync(join(dataDir, 'state'), 'damaged');
   // Its program has another state machine than the others.

@@ -9,7 +9,8 @@ import { raft } from './runner.ts';
 it('a cluster that has lost two of three disks goes on with the third, and without the old nodes', async () => {
   const cluster = await TestCluster.up(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
-  await cluster.do('kv put color blue', 'cluster down');
+  await cluster.put({ color: 'blue' });
+  await cluster.do('cluster down');
   const refused = await cluster.run('recover', 'apply');
   expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining('are a majority') });
 

@@ -7,7 +7,7 @@ import { raft, startRaft, temporaryDirectory } from './runner.ts';
 
 it('a node of a local cluster that has lost its data rejoins with one command', async () => {
   await using cluster = await TestCluster.up(3);
-  await cluster.do('kv put color blue');
+  await cluster.put({ color: 'blue' });
   const { dataDir } = await cluster.node('node3');
   await cluster.kill('node3');
   rmSync(dataDir, { recursive: true });

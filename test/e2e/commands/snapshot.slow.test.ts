@@ -14,7 +14,7 @@ const run = (...args: readonly string[]): Promise<Ended> => raft(patient(args), 
 beforeAll(async () => {
   cluster = await TestCluster.up(3);
   file = join(dirname(cluster.dir), 'backup.snapshot');
-  await cluster.do('kv put user/ann 1', 'kv put user/bob 2', 'kv put greeting hello');
+  await cluster.put({ 'user/ann': '1', 'user/bob': '2', greeting: 'hello' });
 });
 
 afterAll(() => cluster[Symbol.asyncDispose]());
