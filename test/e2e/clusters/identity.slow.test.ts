@@ -5,7 +5,6 @@ import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
-import { scaled } from '../../support/scale.ts';
 import { raft, startRaft } from '../commands/runner.ts';
 
 it('a node that was restored from an old copy gets no vote, and rejoins as a new member', async () => {
@@ -129,32 +128,6 @@ it('a process on old data at the old address of a member that has moved gets no 
   cluster.restart(old);
   await isOutdated(cluster, old);
   expect((await cluster.client.status(url)).isOutdated).toBe(false);
-});
-
-it('nothing of this stops a cluster whose nodes all restart, lose their memory of each other, or go back together', async () => {
-  const cluster = await RealCluster.start(3);
-  const restart = async (prepare: (node: RealNode) => void = () => {}) => {
-    await Promise.all(cluster.running().map((node) => cluster.kill(node)));
-    for (const node of cluster.nodes) prepare(node);
-    for (const node of cluster.nodes) cluster.restart(node);
-    await eventually('they have a leader', () => cluster.client.leader().catch(() => undefined));
-  };
-  await put(cluster, '0');
-  for (let round = 1; round <= scaled(3, 10); round++) {
-    await restart();
-    await put(cluster, String(round));
-  }
-  await restart(({ dataDir }) => rmSync(join(dataDir, 'peers')));
-  await put(cluster, 'without a memory');
-  await restart(({ dataDir }) => copyData(dataDir, `${dataDir}-copy`));
-  await put(cluster, 'lost');
-  await restart(({ dataDir }) => {
-    rmSync(dataDir, { recursive: true });
-    copyData(`${dataDir}-copy`, dataDir);
-  });
-  expect(await get(cluster)).toBe('without a memory');
-  await put(cluster, 'and go on');
-  await cluster.settle();
 });
 
 /** Without the lock, which is a socket, and without files that a running node is about to rename. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { getNodeStatus } from '../../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
 
@@ -165,5 +165,47 @@ describe('a healthy cluster is not stopped by', () => {
     await keep(1, 2, 3);
 
     await expectHealthy(scenario, [1, 2]);
+  });
+
+  it('nodes that all restart, lose their memory of each other, or go back together', async () => {
+    const { cluster } = await calmCluster(3);
+    const { nodes } = cluster;
+    const restart = (prepare: (node: SimNode) => void = () => {}) => {
+      for (const node of nodes) cluster.kill(node);
+      for (const node of nodes) prepare(node);
+      for (const node of nodes) cluster.start(node);
+    };
+    const put = async (value: string) => {
+      const written = serverOf(await nextLeader(cluster)).command(Buffer.from(`put k ${value}`));
+      expect(await outcomeOf(cluster, written)).toHaveProperty('index');
+    };
+    /** Gives the nodes time to tell each other how far they are, and to save that. */
+    const expectEverywhere = async (value: string) => {
+      await cluster.clock.run(cluster.clock.nowMs() + WAIT_MS);
+      expect(nodes.map((node) => getNodeStatus(node)?.isOutdated)).toEqual([false, false, false]);
+      for (const node of nodes) expect(await valueAt(node, 'k')).toBe(value);
+    };
+    await put('0');
+    for (let round = 1; round <= 10; round++) {
+      restart();
+      await put(String(round));
+    }
+    await expectEverywhere('10');
+
+    restart((node) => {
+      const files = new Map(node.disk.copyFiles());
+      expect(files.delete('peers')).toBe(true);
+      cluster.damageDisk(node, files);
+    });
+    await put('without a memory');
+    const copies = new Map<SimNode, ReadonlyMap<string, Uint8Array>>();
+    restart((node) => copies.set(node, node.disk.copyFiles()));
+    await put('lost');
+    await expectEverywhere('lost');
+
+    restart((node) => cluster.replaceDisk(node, copies.get(node)));
+    await expectEverywhere('without a memory');
+    await put('and go on');
+    await expectEverywhere('and go on');
   });
 });
