@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { onTestFinished } from 'vitest';
 import { RealCluster } from './real-cluster.ts';
+import type { AtEnd } from './temporary-directory.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, 'node_modules/.cache/raft-releases');
@@ -81,8 +83,12 @@ async function build(commit: string, staging: string, directory: string): Promis
 }
 
 /** A node that began with the old release, and runs `program` now. A cluster that this version begins has a higher level. */
-export async function startedByOld(old: OldRelease, program: string): Promise<RealCluster> {
-  const cluster = await RealCluster.start(1, undefined, { program: old.program });
+export async function startedByOld(
+  old: OldRelease,
+  program: string,
+  atEnd: AtEnd = onTestFinished,
+): Promise<RealCluster> {
+  const cluster = await RealCluster.start(1, undefined, { program: old.program, atEnd });
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error('There is one');
   await cluster.stop(node);

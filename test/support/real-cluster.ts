@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
@@ -14,13 +14,16 @@ import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Caller } from '../../src/net/tls/roles.ts';
 import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { eventually } from './eventually.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
+import { type AtEnd, temporaryDirectory } from './temporary-directory.ts';
 
 /** The built program of this version. */
 export const THIS_PROGRAM = join(import.meta.dirname, '../../bin/run.js');
 
 /** Ends a request that would otherwise hang, in milliseconds. */
 const PATIENCE_MS = 60_000;
+
+/** As long as a whole test may take: the start of a shared cluster may have to build an earlier release. */
+const SHARED_START_MS_MAX = 300_000;
 
 /** Above 2^53, so that an id that is rounded anywhere is another node's. */
 const FIRST_ID = 13529762455909600464n;
@@ -40,6 +43,8 @@ interface FirstStart {
   readonly program?: string;
   /** The nodes keep them. */
   readonly flags?: readonly string[];
+  /** For a cluster that outlives a test: see `shareCluster`. */
+  readonly atEnd?: AtEnd;
 }
 
 /** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
@@ -61,7 +66,8 @@ export class RealCluster {
 
   /** Starts `size` nodes and waits until all of them follow one leader. `authority` issues certificates for them. */
   static async start(size: number, authority?: CertificateAuthority, first: FirstStart = {}): Promise<RealCluster> {
-    const directory = temporaryDirectory();
+    const { atEnd = onTestFinished } = first;
+    const directory = temporaryDirectory(atEnd);
     const ports = await findFreePorts(size);
     const members = ports.map((port, i) => ({
       id: String(FIRST_ID + BigInt(i)),
@@ -83,7 +89,7 @@ export class RealCluster {
     }
     const own = await issue('client', { name: 'client', role: 'admin' });
     const cluster = new RealCluster(nodes, own === undefined ? undefined : new Credentials([own]));
-    onTestFinished(() => cluster.#end());
+    atEnd(() => cluster.#end());
     await cluster.leader();
     return cluster;
   }
@@ -194,6 +200,22 @@ export class RealCluster {
       await this.kill(node);
     }
   }
+}
+
+/**
+ * One cluster for all tests of the enclosing `describe`, which get it from the result. They must work in any order: each
+ * has its own keys, and leaves the nodes running and the members as they are.
+ */
+export function shareCluster(start: (atEnd: AtEnd) => Promise<RealCluster>): () => RealCluster {
+  const cleanUps: Parameters<AtEnd>[0][] = [];
+  let cluster: RealCluster | undefined;
+  beforeAll(async () => {
+    cluster = await start((cleanUp) => void cleanUps.unshift(cleanUp));
+  }, SHARED_START_MS_MAX);
+  afterAll(async () => {
+    for (const cleanUp of cleanUps) await cleanUp();
+  });
+  return () => requirePresent(cluster, 'the shared cluster');
 }
 
 function peersOf(members: readonly Pick<RealNode, 'id' | 'url'>[]): string {

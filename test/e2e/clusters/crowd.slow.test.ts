@@ -1,10 +1,10 @@
 import { connect } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { buildSessionHeaders } from '../../../src/client/protocol/command-headers.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../../src/lib/limits.ts';
 import { sessionId } from '../../raft/machine/sessions.ts';
-import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
 
 /** Requests that are under way at a time. */
 const AT_A_TIME = 64;
@@ -33,25 +33,29 @@ it('more short-lived clients than a cluster keeps sessions lock nobody out', asy
   await expectService(cluster);
 });
 
-it('stalled uploads lock nobody out', async () => {
-  const cluster = await RealCluster.start(3);
-  const head =
-    `POST /raft/command HTTP/1.1\r\nHost: a\r\nContent-Length: ${COMMAND_BYTES_MAX}\r\n` +
-    'Expect: 100-continue\r\n\r\n';
-  // Each takes half of the room that is left after the first 255, so that a limit of 256 MiB has none left.
-  const uploads = Array.from({ length: 270 }, (_, i) => {
-    const length = i < 255 ? COMMAND_BYTES_MAX - 1 : COMMAND_BYTES_MAX >> (i - 254);
-    return Buffer.concat([Buffer.from(head), Buffer.alloc(length)]);
-  });
-  await Promise.all(cluster.nodes.map((node) => crowd(node, uploads)));
-  await expectService(cluster);
-});
+describe('nobody is locked out by', () => {
+  const getCluster = shareCluster((atEnd) => RealCluster.start(3, undefined, { atEnd }));
 
-it('idle connections lock nobody out', async () => {
-  const cluster = await RealCluster.start(3);
-  const request = Buffer.from('GET /livez HTTP/1.1\r\nHost: a\r\n\r\n');
-  await crowd(await cluster.leader(), Array(CONNECTIONS_MAX + 100).fill(request));
-  await expectService(cluster);
+  it('stalled uploads', async () => {
+    const cluster = getCluster();
+    const head =
+      `POST /raft/command HTTP/1.1\r\nHost: a\r\nContent-Length: ${COMMAND_BYTES_MAX}\r\n` +
+      'Expect: 100-continue\r\n\r\n';
+    // Each takes half of the room that is left after the first 255, so that a limit of 256 MiB has none left.
+    const uploads = Array.from({ length: 270 }, (_, i) => {
+      const length = i < 255 ? COMMAND_BYTES_MAX - 1 : COMMAND_BYTES_MAX >> (i - 254);
+      return Buffer.concat([Buffer.from(head), Buffer.alloc(length)]);
+    });
+    await Promise.all(cluster.nodes.map((node) => crowd(node, uploads)));
+    await expectService(cluster);
+  });
+
+  it('idle connections', async () => {
+    const cluster = getCluster();
+    const request = Buffer.from('GET /livez HTTP/1.1\r\nHost: a\r\n\r\n');
+    await crowd(await cluster.leader(), Array(CONNECTIONS_MAX + 100).fill(request));
+    await expectService(cluster);
+  });
 });
 
 /** Sends each of these over a connection of its own, which stays. Resolves when the node has answered or ended all. */

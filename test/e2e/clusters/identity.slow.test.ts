@@ -1,10 +1,10 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
-import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
 import { raft, startRaft } from '../commands/runner.ts';
 
 it('a node that was restored from an old copy gets no vote, and rejoins as a new member', async () => {
@@ -72,42 +72,46 @@ it('a node that has lost its data gets no vote, at any address, until it has rej
   expect(await raft(set)).toMatchObject({ code: 78, stderr: expect.stringContaining('has lost its data') });
 });
 
-it('a copy that is started beside the living node stops, and the cluster goes on', async () => {
-  const cluster = await RealCluster.start(3);
-  const [, node] = await leaderFirst(cluster);
-  await put(cluster, 'before');
-  const copy = `${node.dataDir}-copy`;
-  copyData(node.dataDir, copy);
-  const [port] = await findFreePorts(1);
-  const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', `127.0.0.1:${port}`];
-  const refused = await raft(run);
-  expect(refused.code).toBe(73);
-  expect(refused.stderr).toContain(`another process runs as node ${node.id} at ${node.url}`);
-  await put(cluster, 'after');
-  await cluster.settle();
-  expect((await cluster.client.status(node.url)).isOutdated).toBe(false);
-});
+describe('a copy that is started beside the living node', () => {
+  const getCluster = shareCluster((atEnd) => RealCluster.start(3, undefined, { atEnd }));
 
-it('a damaged copy that is started beside the living node does not take its place', async () => {
-  const cluster = await RealCluster.start(3);
-  const [leader, node] = await leaderFirst(cluster);
-  await put(cluster, 'before');
-  // The damage must be in the middle of its log: at the end, it would be an incomplete write.
-  await cluster.settle();
-  const copy = `${node.dataDir}-copy`;
-  copyData(node.dataDir, copy);
-  const log = join(copy, 'log', '00000000000000000001.log');
-  const bytes = readFileSync(log);
-  bytes[30] = (bytes[30] ?? 0) ^ 1;
-  writeFileSync(log, bytes);
-  const members = async () => (await cluster.client.status(leader.url)).configuration.index;
-  const before = await members();
+  it('stops, and the cluster goes on', async () => {
+    const cluster = getCluster();
+    const [, node] = await leaderFirst(cluster);
+    await put(cluster, 'before');
+    const copy = `${node.dataDir}-copy`;
+    copyData(node.dataDir, copy);
+    const [port] = await findFreePorts(1);
+    const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', `127.0.0.1:${port}`];
+    const refused = await raft(run);
+    expect(refused.code).toBe(73);
+    expect(refused.stderr).toContain(`another process runs as node ${node.id} at ${node.url}`);
+    await put(cluster, 'after');
+    await cluster.settle();
+    expect((await cluster.client.status(node.url)).isOutdated).toBe(false);
+  });
 
-  const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', '127.0.0.1:0'];
-  const damaged = startRaft(run);
-  onTestFinished(() => void damaged.child.kill('SIGKILL'));
-  await damaged.line(new RegExp(`Another process runs as node ${node.id}`));
-  expect(await members()).toBe(before);
+  it('does not take its place if it is damaged', async () => {
+    const cluster = getCluster();
+    const [leader, node] = await leaderFirst(cluster);
+    await put(cluster, 'before');
+    // The damage must be in the middle of its log: at the end, it would be an incomplete write.
+    await cluster.settle();
+    const copy = `${node.dataDir}-damaged`;
+    copyData(node.dataDir, copy);
+    const log = join(copy, 'log', '00000000000000000001.log');
+    const bytes = readFileSync(log);
+    bytes[30] = (bytes[30] ?? 0) ^ 1;
+    writeFileSync(log, bytes);
+    const members = async () => (await cluster.client.status(leader.url)).configuration.index;
+    const before = await members();
+
+    const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', '127.0.0.1:0'];
+    const damaged = startRaft(run);
+    onTestFinished(() => void damaged.child.kill('SIGKILL'));
+    await damaged.line(new RegExp(`Another process runs as node ${node.id}`));
+    expect(await members()).toBe(before);
+  });
 });
 
 it('a process on old data at the old address of a member that has moved gets no vote', async () => {

@@ -58,6 +58,14 @@ describe('a value on the command line', () => {
   });
 });
 
+it('the key-value store answers a query as text, and takes a command as one argument only', async () => {
+  expect(await node.run('command', 'get', 'absent')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('Unexpected argument: absent.'),
+  });
+  expect(JSON.parse((await node.run('query', 'get absent')).stdout)).toMatchObject({ ok: true, found: false });
+});
+
 describe('commands from standard input', () => {
   const lastIndex = async () => JSON.parse(await (await fetch(`${node.url}/raft/status`)).text()).lastIndex;
   const send = (input: string | Uint8Array) => raft(patient(['command', '-', '--server', node.url]), { input });

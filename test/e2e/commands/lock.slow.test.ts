@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { hasReleaseHistory, loadRelease, startedByOld } from '../../support/old-release.ts';
 import { THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { areGone, eventually, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft, startRaft } from './runner.ts';
@@ -174,23 +173,3 @@ it('examples/scheduled-jobs.ts: another process runs the job when the leading on
   await eventually('two have led', async () => runs.length >= 2);
   expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
 });
-
-it.runIf(hasReleaseHistory).each(['leads', 'follows'])(
-  'a node of 0.1.0 that %s is named as the one to upgrade',
-  async (part) => {
-    const old = await loadRelease('0.1.0');
-    const mixed = await startedByOld(old, part === 'leads' ? old.program : THIS_PROGRAM);
-    const first = await mixed.leader();
-    const second = await mixed.join(part === 'leads' ? THIS_PROGRAM : old.program);
-    // That release does not tell other nodes its name.
-    const name = part === 'leads' ? 'node1' : second.url;
-
-    for (const line of ['lock x -- true', 'kv txn --put a=1', 'kv put a 1 --ttl 5', 'kv put a 1 --keep-alive']) {
-      const ended = await raft(line.split(' '), { env: { RAFT_SERVER: `${first.url},${second.url}` } });
-      expect(ended).toMatchObject({
-        code: 78,
-        stderr: expect.stringContaining(`: ${name} must be upgraded`),
-      });
-    }
-  },
-);

@@ -60,12 +60,3 @@ describe('a local cluster with a machine from a file', () => {
     expect(await cluster.run('command', 'put "a b"')).toMatchObject({ code: 0, stdout: '"a b"\n', stderr: '' });
   });
 });
-
-it('the key-value store answers a query as text, and takes a command as one argument only', async () => {
-  await using cluster = await TestCluster.up(1);
-  expect(await cluster.run('command', 'get', 'a')).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining('Unexpected argument: a.'),
-  });
-  expect(JSON.parse((await cluster.run('query', 'get a')).stdout)).toMatchObject({ ok: true, found: false });
-});
