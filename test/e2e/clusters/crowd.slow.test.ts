@@ -1,8 +1,10 @@
 import { connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
+import { sendHttpRequest } from '../../../src/client/http-request.ts';
 import { buildSessionHeaders } from '../../../src/client/protocol/command-headers.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../../src/lib/limits.ts';
+import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { sessionId } from '../../raft/machine/sessions.ts';
 import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
 
@@ -17,10 +19,21 @@ const PATIENCE_MS = 20_000;
 
 it('more short-lived clients than a cluster keeps sessions lock nobody out', async () => {
   const cluster = await RealCluster.start(3);
+  // `fetch` takes several times as much CPU time for each request.
+  const agents = new HttpAgents({ keepAlive: true }, undefined);
+  onTestFinished(() => agents.destroy());
   const send = async (url: string, session: number, openedAt: number): Promise<number> => {
     const place = { session: sessionId(session), sequence: 1, acknowledgedBelow: 1, openedAt };
-    const request = { method: 'POST', headers: buildSessionHeaders(place), body: `put crowd ${session}` };
-    return (await fetch(`${url}/raft/sessioncommand`, request)).status;
+    const answer = await sendHttpRequest(agents, url, {
+      method: 'POST',
+      path: '/raft/sessioncommand',
+      headers: buildSessionHeaders(place),
+      body: Buffer.from(`put crowd ${session}`),
+      timeoutMs: 60_000,
+      responseBytesMax: 10_000,
+    });
+    if (answer.type !== 'answered') throw new Error(`Session ${session} got no answer: ${answer.reason}`);
+    return answer.status;
   };
   // On a busy machine some requests fail, and open no session.
   for (let from = 1, opened = 0; opened <= SESSIONS_MAX; from += AT_A_TIME) {

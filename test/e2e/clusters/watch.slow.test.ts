@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import type { WatchEvent } from '../../../src/client/protocol/schema.ts';
@@ -13,6 +14,9 @@ import { Writers } from '../../support/writers.ts';
 import { raft, startRaft } from '../commands/runner.ts';
 
 const ROUNDS = scaled(2, 5);
+
+/** After each round of changes. `Writers` have writes in flight when nodes are killed. */
+const CHANGER_PAUSE_MS = 25;
 
 describe('watchers of five nodes', () => {
   it('are told exactly what was committed, in order, while leaders and their own nodes are killed', async () => {
@@ -150,6 +154,7 @@ class Changer {
           if (!(error instanceof RaftError)) throw error;
         });
       }
+      await sleep(CHANGER_PAUSE_MS);
     }
   }
 }
