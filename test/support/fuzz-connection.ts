@@ -100,7 +100,7 @@ export class ResponseParser {
     const announced = /^content-length: (\d+)$/im.exec(headers)?.[1];
     if (announced === undefined) return this.#takeContinue(status, headEnd);
     const bodyStart = headEnd + 4;
-    const bodyEnd = bodyStart + (this.#isHead ? 0 : Number(announced));
+    const bodyEnd = bodyStart + (this.#isHead || status === '304' ? 0 : Number(announced));
     if (this.rest.length < bodyEnd) return false;
     this.responses.push({ status: Number(status), headers, body: this.rest.slice(bodyStart, bodyEnd) });
     this.rest = this.rest.slice(bodyEnd);

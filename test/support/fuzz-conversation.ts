@@ -1,4 +1,6 @@
 import { connect } from 'node:net';
+import { BATCH_CALLS } from '../../src/client/protocol/call-batch.ts';
+import { CALL_BATCH_CALLS_MAX } from '../../src/lib/limits.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { type RawOutcome, ResponseParser } from './fuzz-connection.ts';
 import type { Dice } from './fuzz-dice.ts';
@@ -20,17 +22,75 @@ const KEYS = 8;
 const REQUESTS_MAX = 5;
 const PACKETS_MAX = 5;
 
-/** The paths of the quick way, with commands and queries whose answers depend on those before them. */
-function simpleRequest(dice: Dice): readonly [head: string, body: string] {
+/** A request for the quick way. Its head still lacks the length of the body, and the empty line. */
+type SimpleRequest = readonly [head: string, body: string | Uint8Array];
+
+/** A command or query whose answer depends on those before it. */
+function callText(dice: Dice, isQuery: boolean): string {
   const key = `k${dice.integer(1, KEYS)}`;
-  const path = dice.pick([PATHS.command, PATHS.command, PATHS.query, PATHS.sessionCommand]);
-  const body = dice.pick([
+  return dice.pick([
     ...([`get ${key}`, 'get \u2603'] as const),
-    ...(path === PATHS.query ? [] : [`put ${key} ${dice.integer(1, 3)}`, `delete ${key}`]),
-    ...(path === PATHS.query ? [] : [`{"op":"cas","key":"${key}","expect":"1","value":"2"}`]),
+    ...(isQuery ? [] : [`put ${key} ${dice.integer(1, 3)}`, `delete ${key}`]),
+    ...(isQuery ? [] : [`{"op":"cas","key":"${key}","expect":"1","value":"2"}`]),
   ]);
-  const head = `POST ${path} HTTP/1.1\r\nHost: a\r\n`;
+}
+
+function callRequest(dice: Dice): SimpleRequest {
+  const path = dice.pick([PATHS.command, PATHS.command, PATHS.query, PATHS.sessionCommand]);
+  const body = callText(dice, path === PATHS.query);
+  const head = `POST ${path}${queryString(dice)} HTTP/1.1\r\nHost: a\r\n`;
   return [path === PATHS.sessionCommand ? `${head}${sessionPlace(dice)}\r\n` : head, body];
+}
+
+const QUERY_STRINGS: readonly [string, ...string[]] = [
+  ...(['', 'consistency=stale', 'consistency=linearizable', 'consistency=st%61le', 'consistency=x'] as const),
+  ...(['prefix=k&limit=2', 'after=k3', 'limit=0', 'prefix=a+b', 'ttl=5', 'a=%', '&&=', '?a', 'a=b#c'] as const),
+];
+
+function queryString(dice: Dice): string {
+  return dice.chance(0.25) ? `?${dice.pick(QUERY_STRINGS)}` : '';
+}
+
+const ODD_KEYS: readonly [string, ...string[]] = [
+  ...(['', '/', 'a/b', 'a%2Fb', '../k1', '.', '%6b1', 'a+b', 'a%20b', 'a:~@,=-', 'a;b', 'a"b', 'a#b'] as const),
+  ...(['%', '%4', '%zz', '%00', '%ff', '%E2%98%83', '\u00c3\u00a9', 'k'.repeat(400), 'k'.repeat(2_000)] as const),
+];
+
+const CONDITIONS: readonly [string, ...string[]] = [
+  ...(['If-Match: *', 'If-Match: "5"', 'If-Match: W/"5", "6"', 'If-Match: 5', 'If-Match:'] as const),
+  ...(['If-None-Match: *', 'If-None-Match: "5"'] as const),
+];
+
+/** The quick way writes a response of more than 64 KiB in two parts, and reuses a buffer up to 1 KiB. */
+function itemValue(dice: Dice): string | Uint8Array {
+  if (dice.chance(0.07)) return dice.pick(['x', '\u00e9']).repeat(dice.pick([1_025, 33_000, 66_000]));
+  return dice.pick(['1', '2', '', 'two\r\n\r\nlines', '\u00e9', '\u2603 \u{1f600}', Uint8Array.of(0xff)]);
+}
+
+function itemRequest(dice: Dice): SimpleRequest {
+  const method = dice.pick(['GET', 'GET', 'GET', 'PUT', 'PUT', 'DELETE']);
+  const key = dice.chance(0.3) ? dice.pick(ODD_KEYS) : `k${dice.integer(1, 3)}`;
+  const path = dice.chance(0.03) ? '/kv' : `${PATHS.items}${key}`;
+  const condition = dice.chance(0.2) ? `${dice.pick(CONDITIONS)}\r\n` : '';
+  const session = dice.chance(0.1) ? `${sessionPlace(dice)}\r\n` : '';
+  const head = `${method} ${path}${queryString(dice)} HTTP/1.1\r\nHost: a\r\n${condition}${session}`;
+  return [head, method === 'PUT' || dice.chance(0.1) ? itemValue(dice) : ''];
+}
+
+function batchRequest(dice: Dice): SimpleRequest {
+  const isQuery = dice.chance(0.5);
+  const calls = Array.from({ length: dice.pick([0, 1, 2, 3, 5, CALL_BATCH_CALLS_MAX + 1]) }, () => ({
+    sequence: dice.integer(0, 100),
+    body: dice.chance(0.1) ? dice.bytes(dice.integer(0, 4)) : Buffer.from(callText(dice, isQuery)),
+  }));
+  const body = BATCH_CALLS.encode(calls);
+  const session = dice.chance(isQuery ? 0.1 : 0.9) ? `${sessionPlace(dice)}\r\n` : '';
+  const head = `POST ${isQuery ? PATHS.queryBatch : PATHS.commandBatch} HTTP/1.1\r\nHost: a\r\n${session}`;
+  return [head, dice.chance(0.25) ? dice.mutate(body) : body];
+}
+
+function simpleRequest(dice: Dice): SimpleRequest {
+  return dice.pick([callRequest, callRequest, itemRequest, itemRequest, itemRequest, batchRequest])(dice);
 }
 
 /** Few sessions, so that some commands are repeated. */
@@ -74,7 +134,8 @@ function announced(dice: Dice, length: number): string {
 function nearlySimple(dice: Dice): Buffer {
   const [head, body] = simpleRequest(dice);
   const more = Array.from({ length: dice.pick([0, 0, 0, 0, 1, 2]) }, () => `${dice.pick(HEADERS)}\r\n`);
-  const length = `Content-Length: ${announced(dice, Buffer.byteLength(body))}\r\n`;
+  const omitsLength = body.length === 0 && dice.chance(0.7);
+  const length = omitsLength ? '' : `Content-Length: ${announced(dice, Buffer.byteLength(body))}\r\n`;
   const [first, second] = dice.chance(0.5) ? [length, more.join('')] : [more.join(''), length];
   const text = `${head}${first}${second}\r\n`;
   return Buffer.concat([
@@ -100,7 +161,18 @@ function request(dice: Dice, situation: Situation): { readonly what: string; rea
   };
 }
 
+/** A client that waits for each answer. Most others soon lose the quick way, and with it what is to be compared. */
+function orderlyConversation(dice: Dice): Conversation {
+  const packets = Array.from({ length: dice.integer(1, REQUESTS_MAX) }, () => {
+    const [head, body] = simpleRequest(dice);
+    const length = body.length === 0 ? '' : `Content-Length: ${Buffer.byteLength(body)}\r\n`;
+    return Buffer.concat([Buffer.from(`${head}${length}\r\n`, 'latin1'), Buffer.from(body)]);
+  });
+  return { what: packets.map(() => 'a simple request'), packets, patience: 20_000 };
+}
+
 export function makeConversation(dice: Dice, situation: Situation): Conversation {
+  if (dice.chance(0.5)) return orderlyConversation(dice);
   const requests = Array.from({ length: dice.integer(1, REQUESTS_MAX) }, () => request(dice, situation));
   const whole = Buffer.concat(requests.map(({ bytes }) => bytes));
   const bytes = dice.chance(0.1) ? dice.mutate(whole) : whole;
@@ -130,7 +202,7 @@ export async function converse(port: number, { packets, patience }: Conversation
     const count = parser.responses.length;
     socket.write(packet);
     // The server has the same event loop: after two turns, it has read the packet.
-    for (let turn = 0; turn < patience && parser.responses.length === count; turn++)
+    for (let turn = 0; turn < patience && !socket.destroyed && parser.responses.length === count; turn++)
       await new Promise((resolve) => setImmediate(resolve));
   }
   socket.end();

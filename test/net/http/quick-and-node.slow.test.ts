@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
-import { createServer, httpPeer, httpTransport, KvMachine, type Server } from '../../../src/index.ts';
+import { createServer, httpPeer, KvMachine, type Server } from '../../../src/index.ts';
 import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
+import { HttpNetwork } from '../../../src/node/http-network.ts';
+import { VERSION } from '../../../src/node/version.ts';
 import { decodePayload } from '../../../src/raft/model/entry.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { RawOutcome } from '../../support/fuzz-connection.ts';
@@ -13,11 +15,11 @@ import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const SEED = process.env.SEED ?? '1';
-const REQUESTS = scaled(500, 20_000);
+const REQUESTS = scaled(1_000, 20_000);
 const ID = '7';
 
 /** What a client hears besides the status and the body. */
-const HEADERS = /^(content-type|allow|raft-index|raft-term): .*$/gim;
+const HEADERS = /^(content-type|allow|etag|cache-control|www-authenticate|raft-[\w-]+): .*$/gim;
 
 interface Node {
   readonly server: Server;
@@ -31,7 +33,11 @@ async function startNode(directory: string, quickHttp: boolean): Promise<Node> {
   const dataDir = join(directory, quickHttp ? 'quick' : 'node');
   const server = createServer({ id: ID, dataDir, apply: new KvMachine() });
   onTestFinished(() => server.stop());
-  const url = await httpTransport(server, { port: 0, quickHttp });
+  const logger = { info: () => {}, warn: () => {} };
+  // Unlike `httpTransport`, this names the machine, which the routes at /kv need.
+  const network = new HttpNetwork(server, { port: 0, quickHttp, machine: 'kv', version: VERSION, logger });
+  server.connect(network);
+  const url = await network.listen();
   server.setConfiguration([await httpPeer(url)]);
   await server.start();
   // The entry that raises the level comes soon after the first one.
