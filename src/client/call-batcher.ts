@@ -33,7 +33,7 @@ const BATCH_BYTES_MAX = 32 * 1024;
 /** With these statuses, a node of an earlier release or a proxy refuses the path. No call has run. */
 const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
 
-/** After a refusal, calls are sent alone for this long. The node may then have been upgraded. */
+/** After a refusal, calls to that server are sent alone for this long. It may then have been upgraded. */
 const REFUSAL_PAUSE_MS = 60_000;
 
 export class CallBatcher {
@@ -42,7 +42,7 @@ export class CallBatcher {
   /** The calls of this turn of the event loop, by what they must have in common: the server, and a command's session. */
   #queues = new Map<string, PendingCall[]>();
   #requestCount = 0;
-  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #refusal = { server: '', untilMs: Number.NEGATIVE_INFINITY };
 
   /** `post` must not reject. */
   constructor(post: PostToServer, clock: Clock) {
@@ -51,12 +51,11 @@ export class CallBatcher {
   }
 
   /**
-   * Sends a call with the others that start at the same time. It never waits for a timer or for another response. A
-   * retry is sent alone, in case another call of its batch has caused the failure.
+   * Sends a call with the others that start at the same time. It never waits for a timer or for another response. Set
+   * `goesAlone` for a retry after a failure that another call of the batch may have caused.
    */
-  send(call: Call, isRetry: boolean): Promise<ExchangeResult> {
-    if (isRetry || call.body.length > BATCH_BYTES_MAX / 2 || call.signal?.aborted === true)
-      return this.#sendAlone(call);
+  send(call: Call, goesAlone: boolean): Promise<ExchangeResult> {
+    if (goesAlone || call.body.length > BATCH_BYTES_MAX / 2) return this.#sendAlone(call);
     if (this.#queues.size === 0) {
       // A busy client also collects the calls that other events of this turn cause.
       if (this.#requestCount === 0) queueMicrotask(() => this.#flush());
@@ -79,15 +78,26 @@ export class CallBatcher {
   #flush(): void {
     const queues = this.#queues;
     this.#queues = new Map();
-    const isPaused = this.#clock.nowMs() < this.#pausedUntilMs;
     for (const queue of queues.values()) {
       while (queue.length > 0) {
-        const batch = queue.splice(0, isPaused ? 1 : countFittingCalls(queue));
+        const batch = queue.splice(0, Math.max(1, this.#countBatchableCalls(queue)));
         const last = batch.at(-1);
         if (last !== undefined && batch.length > 1) void this.#sendBatch(batch, last.call);
         else last?.resolve(this.#sendAlone(last.call));
       }
     }
+  }
+
+  /** Counts the leading calls that may share a request. A cancelled call goes alone, which reports it as not sent. */
+  #countBatchableCalls(queue: readonly PendingCall[]): number {
+    const refusingServer = this.#clock.nowMs() < this.#refusal.untilMs ? this.#refusal.server : undefined;
+    let bytes = 0;
+    const firstExcluded = queue.findIndex(({ call: { server, body, signal } }, position) => {
+      bytes += BATCH_CALLS.headerBytes + body.length;
+      const isFull = position === CALL_BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
+      return isFull || server === refusingServer || signal?.aborted === true;
+    });
+    return firstExcluded === -1 ? queue.length : firstExcluded;
   }
 
   /** The session headers are those of the `last` command, because it has acknowledged the most. */
@@ -105,7 +115,7 @@ export class CallBatcher {
     });
     for (const cleanUp of cleanups) cleanUp();
     const isRefused = exchange.type === 'answered' && REFUSED_PATH_STATUSES.has(exchange.status);
-    if (isRefused) this.#pausedUntilMs = this.#clock.nowMs() + REFUSAL_PAUSE_MS;
+    if (isRefused) this.#refusal = { server, untilMs: this.#clock.nowMs() + REFUSAL_PAUSE_MS };
     const results = isRefused ? [] : splitBatchResult(exchange, batch.length);
     const elapsedMs = this.#clock.nowMs() - startedAtMs;
     for (const [position, pending] of batch.entries()) {
@@ -129,7 +139,6 @@ export class CallBatcher {
       );
     if (signal === undefined) return cleanups;
     const cancel = (): void => abandon('cancelled', 'the request was cancelled');
-    if (signal.aborted) cancel();
     // Many calls may share a signal, and Node warns about more than ten listeners.
     const ownSignal = AbortSignal.any([signal]);
     ownSignal.addEventListener('abort', cancel);
@@ -142,15 +151,6 @@ export class CallBatcher {
     this.#requestCount--;
     return exchange;
   }
-}
-
-function countFittingCalls(queue: readonly PendingCall[]): number {
-  let bytes = 0;
-  const firstExcess = queue.findIndex(({ call }, position) => {
-    bytes += BATCH_CALLS.headerBytes + call.body.length;
-    return position === CALL_BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
-  });
-  return firstExcess === -1 ? queue.length : firstExcess;
 }
 
 /** Returns the result of each call, or undefined for one that must be sent again alone. */

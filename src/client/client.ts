@@ -80,8 +80,8 @@ import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
-/** Calls that start together have slightly different times left, and should still share a survey. */
-const SURVEY_TOLERANCE_MS = 10;
+/** Calls share a survey if their timeouts round to the same multiple of this. */
+const SURVEY_TIMEOUT_STEP_MS = 20;
 
 /** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
@@ -92,13 +92,6 @@ const LEADER_PROBE_TIMEOUT_MS = 250;
 /** One command, or a series of `count` commands in one body. */
 interface CommandPostRequest extends CommandBatch {
   readonly isSeries: boolean;
-}
-
-/** A survey in progress. The calls that start meanwhile share it. */
-interface SharedSurvey {
-  readonly result: Promise<SurveyResult>;
-  /** The timeout of its status requests. */
-  readonly timeoutMs: number;
 }
 
 interface SurveyResult {
@@ -140,7 +133,7 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #longPollAgents: HttpAgents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
-  #sharedSurvey: SharedSurvey | undefined;
+  readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
   #session: ClientSession | undefined;
   /** The state machine that the last survey has found. */
   #machineName: string | undefined;
@@ -257,7 +250,8 @@ class HttpClient extends Coordinator implements RaftClient {
   async leader(options: CallOptions = {}): Promise<Leader> {
     const deadline = this.#createDeadline(options);
     return retryUntilDone('leader', deadline, async () => {
-      const reports = requireClientAccepted(await this.#surveyCluster(deadline));
+      // A survey that began before this call could name a former leader.
+      const reports = requireClientAccepted(await this.#surveyCluster(deadline, false));
       const report = findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
       if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
       const { id, name, term, leaderUrl } = report.status;
@@ -449,17 +443,19 @@ class HttpClient extends Coordinator implements RaftClient {
     return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
-  /** Returns the status of every server, or nothing if the call is cancelled. Throws if a retry would not help. */
-  async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
+  /**
+   * Returns the status of every server, or nothing if the call is cancelled. Throws if a retry would not help. With
+   * `mayJoin`, it uses a survey that is under way, if that has about the timeout that this call needs.
+   */
+  async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    // A survey with a longer timeout could outlast this call's deadline.
-    if (this.#sharedSurvey === undefined || this.#sharedSurvey.timeoutMs > timeoutMs + SURVEY_TOLERANCE_MS) {
-      const result = this.#runSurvey(timeoutMs).finally(() => {
-        if (this.#sharedSurvey?.result === result) this.#sharedSurvey = undefined;
-      });
-      this.#sharedSurvey = { result, timeoutMs };
+    const timeoutClass = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
+    let result = mayJoin ? this.#runningSurveys.get(timeoutClass) : undefined;
+    if (result === undefined) {
+      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(timeoutClass));
+      this.#runningSurveys.set(timeoutClass, result);
     }
-    const survey = await deadline.raceCancellation(this.#sharedSurvey.result);
+    const survey = await deadline.raceCancellation(result);
     if (survey === undefined) return [];
     const { reports, counts, isFirstContact } = survey;
     deadline.recordResponseCounts(counts);

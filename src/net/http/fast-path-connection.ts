@@ -146,7 +146,14 @@ export class FastPathConnection {
   readonly #reply = (response: RouteResponse): void => {
     let extraLines = this.#currentHead?.route.method === 'POST' ? '' : this.#callbacks.getIdentityLines();
     if (this.closesAfterResponse) extraLines += 'connection: close\r\n';
-    if (!this.#socket.writable || writeResponse(this.#socket, response, extraLines)) {
+    let isFlushed = true;
+    try {
+      if (this.#socket.writable) isFlushed = writeResponse(this.#socket, response, extraLines);
+    } catch {
+      // A state machine has returned something other than bytes. That must not crash the process.
+      this.#socket.destroy();
+    }
+    if (isFlushed) {
       this.#finishRequest();
       return;
     }

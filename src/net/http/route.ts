@@ -26,7 +26,7 @@ export interface FastPathRoute extends Route {
   handle(request: FastPathRequest): Promise<RouteResponse>;
 }
 
-/** Has no abort signal, which is costly. Such a request ends soon anyway, and a command may already be in the log. */
+/** Has no abort signal, which is costly. Such a request has a timeout of seconds, and a command may already be in the log. */
 export type FastPathRequest = Omit<RouteRequest, 'signal' | 'isHeadRequest'>;
 
 /** A route that processes the request body as it arrives, with no limit on its length. */

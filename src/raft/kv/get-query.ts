@@ -28,7 +28,9 @@ export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined
 }
 
 function decodeGetResponse(bytes: Uint8Array): IndexedValue | undefined {
-  // During a change of machines, the leader may send any response.
+  // A subclass, or a leader with another machine, may respond with other types.
   const response = tryParseJsonBytes(bytes) as KvResponse<'get'> | undefined;
-  return response?.found === true ? response : undefined;
+  return response?.found === true && response.index !== undefined
+    ? { value: String(response.value), index: response.index }
+    : undefined;
 }

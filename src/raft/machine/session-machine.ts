@@ -115,7 +115,7 @@ export class SessionMachine {
       throw error instanceof WrongMachineError ? error : new ApplyError(index, diagnoseApplyException(error));
     }
     // A custom state machine may be plain JavaScript, so check the type.
-    if (response instanceof Uint8Array) return response;
+    if (response instanceof Uint8Array) return this.#detach(response);
     throw new ApplyError(index, diagnoseApplyResult(response));
   }
 
@@ -141,7 +141,14 @@ export class SessionMachine {
   }
 
   query(query: Uint8Array): Uint8Array {
-    return this.#machine.query(query);
+    const response = this.#machine.query(query);
+    return response instanceof Uint8Array ? this.#detach(response) : response;
+  }
+
+  /** Copies the response of a plain machine, which may reuse its buffer before the response is sent. */
+  #detach(response: Uint8Array): Uint8Array {
+    // `Buffer.slice` would not copy.
+    return this.#machine[MACHINE_NAME] === undefined ? Uint8Array.prototype.slice.call(response) : response;
   }
 
   /** Hashes the snapshot if the state machine has no `hash` method. Undefined if there is none, or it is too large. */

@@ -143,7 +143,7 @@ export class ClientRequests {
     if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
       return this.#readAlone(query, options, {}, onConfirmed);
     return this.readTyped(
-      { run: (machine) => machine.query(query), encode: () => query, decode: (bytes) => bytes },
+      { run: () => this.#deps.machine.query(query), encode: () => query, decode: (bytes) => bytes },
       options,
     );
   }

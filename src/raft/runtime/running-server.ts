@@ -71,6 +71,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly clusterLevel: ClusterLevel;
   readonly #deps: RunningServerDeps;
   readonly #pending: PendingRequests;
+  readonly #sharedReads: SharedReads;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
   readonly #snapshotter: Snapshotter;
@@ -96,6 +97,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.clusterLevel = clusterLevel;
     const host = this.#createMachineHost(deps, applier);
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
+    this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
     this.requests = new ClientRequests({
       ...sharedDeps,
       connection,
@@ -103,7 +105,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       peerMemory,
       clusterLevel,
       machineService: this.machineService,
-      sharedReads: new SharedReads({ ...sharedDeps, machine: options.machine, recorder }),
+      sharedReads: this.#sharedReads,
       stateBytesMax: getStateBytesMax(options),
     });
     this.watches = new Watches({
@@ -204,6 +206,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
+      queues: { ...report.queues, reads: report.queues.reads + this.#sharedReads.uncountedReads },
       writingForMs: Math.max(report.writingForMs, elapsedMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,

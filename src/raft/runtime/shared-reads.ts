@@ -27,9 +27,15 @@ export class SharedReads {
   readonly #deps: SharedReadsDeps;
   #group: ReadGroup | undefined;
   #waitingCount = 0;
+  #groupCount = 0;
 
   constructor(deps: SharedReadsDeps) {
     this.#deps = deps;
+  }
+
+  /** The waiting reads that the core does not count, because it sees each group as one. */
+  get uncountedReads(): number {
+    return this.#waitingCount - this.#groupCount;
   }
 
   /** Resolves with the state machine once a read that arrives now may see it. Errors: `not-leader`, and those of a read. */
@@ -54,15 +60,17 @@ export class SharedReads {
       readId = id;
       driver.requestReadIndex(id);
     });
+    const group = { readId, size: 0 };
     const waitUntilReady = async (): Promise<StateMachine> => {
       try {
         await applier.waitUntilApplied(await readIndex, limits);
         return machine;
       } finally {
         this.#waitingCount -= group.size;
+        this.#groupCount--;
       }
     };
-    const group: ReadGroup = { readId, ready: waitUntilReady(), size: 0 };
-    return group;
+    this.#groupCount++;
+    return Object.assign(group, { ready: waitUntilReady() });
   }
 }
