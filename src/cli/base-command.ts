@@ -45,7 +45,7 @@ export abstract class BaseCommand extends Command {
   #removeSignalListeners: () => void = () => {};
   /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
-  /** Whether node addresses selected the cluster. If so, suggestions that need a cluster directory are dropped. */
+  /** Whether `--server` or `RAFT_SERVER` applies. If so, suggestions that need a cluster directory are dropped. */
   #isSelectedByAddress = false;
   #continuesWithoutOutput = false;
   /** Whether standard output is closed or full. Further output is dropped. */
@@ -117,7 +117,7 @@ export abstract class BaseCommand extends Command {
     if (!this.#continuesWithoutOutput) this.onOutputClosed();
   }
 
-  /** Sets the flags that suggested commands repeat, for a command that finds its cluster without those flags. */
+  /** Sets the cluster flags to append to suggestions. Call it if the command finds its cluster without them. */
   protected overrideClusterFlags(clusterFlags: ServerFlags): void {
     this.#clusterFlags = clusterFlags;
   }
@@ -204,7 +204,7 @@ export abstract class BaseCommand extends Command {
     if (text !== undefined) process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
   };
 
-  /** Gives the `raft` commands in `text` the running command's program name and cluster flags, for pasting. */
+  /** Makes the `raft` commands in `text` ready to paste: appends the cluster flags, and prefixes `npx` if needed. */
   protected rewriteSuggestedCommands(text: string): string {
     return prefixWithNpxIfNeeded(appendClusterFlags(text, this.#clusterFlags));
   }

@@ -1,5 +1,5 @@
-// Sends the concurrent calls of a client together. Each gets the result that its own request would have had, so its
-// session, retries and errors do not depend on batching.
+// Sends the concurrent calls of a client in one HTTP request. Each call gets the same result as if it were sent alone,
+// so sessions, retries and errors do not depend on batching.
 
 import { CALL_BATCH_CALLS_MAX, RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { ExchangeResult, FailureCause } from '../net/http/exchange.ts';
@@ -27,10 +27,10 @@ interface PendingCall {
   readonly resolve: (result: ExchangeResult | Promise<ExchangeResult>) => void;
 }
 
-/** A batch stays well below what a node reads from a socket at once, which its fast path needs. */
+/** Well below one socket read: a node's HTTP fast path serves a request only if it arrives in a single read. */
 const BATCH_BYTES_MAX = 32 * 1024;
 
-/** With these statuses, a node of an earlier release or a proxy refuses the path. No call has run. */
+/** The statuses with which a proxy or an older node refuses the batch endpoint. No call of the batch has run. */
 const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
 
 /** After a refusal, calls to that server are sent alone for this long. It may then have been upgraded. */
@@ -39,9 +39,9 @@ const REFUSAL_PAUSE_MS = 60_000;
 export class CallBatcher {
   readonly #post: PostToServer;
   readonly #clock: Clock;
-  /** The calls of this turn of the event loop, by what they must have in common: the server, and a command's session. */
+  /** The calls of this event loop turn, grouped by server and session, because a batch has only one of each. */
   #queues = new Map<string, PendingCall[]>();
-  #requestCount = 0;
+  #requestsInFlight = 0;
   #refusal = { server: '', untilMs: Number.NEGATIVE_INFINITY };
 
   /** `post` must not reject. */
@@ -57,8 +57,8 @@ export class CallBatcher {
   send(call: Call, goesAlone: boolean): Promise<ExchangeResult> {
     if (goesAlone || call.body.length > BATCH_BYTES_MAX / 2) return this.#sendAlone(call);
     if (this.#queues.size === 0) {
-      // A busy client also collects the calls that other events of this turn cause.
-      if (this.#requestCount === 0) queueMicrotask(() => this.#flush());
+      // With requests in flight, flush after the pending I/O events, because their responses may trigger more calls.
+      if (this.#requestsInFlight === 0) queueMicrotask(() => this.#flush());
       else this.#clock.soon(() => this.#flush());
     }
     const key = call.place === undefined ? call.server : `${call.server} ${call.place.session}`;
@@ -105,7 +105,7 @@ export class CallBatcher {
     const startedAtMs = this.#clock.nowMs();
     const timeoutMs = Math.max(...batch.map(({ call }) => call.timeoutMs));
     const abandoned = new Set<PendingCall>();
-    const cleanups = batch.flatMap((pending) => this.#abandonEarly(pending, timeoutMs, abandoned));
+    const cleanups = batch.flatMap((pending) => this.#abandonOnTimeoutOrAbort(pending, timeoutMs, abandoned));
     const exchange = await this.#postAndCount(server, {
       path: place === undefined ? PATHS.queryBatch : PATHS.commandBatch,
       headers: place === undefined ? {} : buildSessionHeaders(place),
@@ -125,8 +125,8 @@ export class CallBatcher {
     }
   }
 
-  /** Lets a call fail at its own timeout or signal while the batch goes on. Returns the functions that stop this. */
-  #abandonEarly(pending: PendingCall, batchTimeoutMs: number, abandoned: Set<PendingCall>): (() => void)[] {
+  /** Fails a call at its own timeout or abort signal, while its batch continues. Returns cleanup functions. */
+  #abandonOnTimeoutOrAbort(pending: PendingCall, batchTimeoutMs: number, abandoned: Set<PendingCall>): (() => void)[] {
     const { timeoutMs, signal } = pending.call;
     const abandon = (cause: FailureCause, reason: string): void => {
       abandoned.add(pending);
@@ -146,9 +146,9 @@ export class CallBatcher {
   }
 
   async #postAndCount(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
-    this.#requestCount++;
+    this.#requestsInFlight++;
     const exchange = await this.#post(server, request, signal);
-    this.#requestCount--;
+    this.#requestsInFlight--;
     return exchange;
   }
 }

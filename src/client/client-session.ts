@@ -36,7 +36,7 @@ export class ClientSession {
   readonly #waiters = new Set<() => void>();
   #nextSequence = 1;
 
-  /** `openedAtIndex` is the highest applied index that a node has reported. The session counts as opened there. */
+  /** `openedAtIndex` is the highest applied index that a node has reported. All commands of the session follow it. */
   constructor(openedAtIndex: number) {
     this.#openedAtIndex = openedAtIndex;
   }

@@ -72,8 +72,8 @@ export interface RaftClient extends Coordination {
   delete(key: string, options?: CallOptions): Promise<boolean>;
   /**
    * Reads all keys that start with `prefix`, in key order. A long list takes several pages, and the options apply to
-   * each. A page shows one instant, but the list does not: it may have only a part of a concurrent transaction. A key
-   * that does not change during the call is always included. Errors: those of `get`.
+   * each page. Each page is read atomically, but the list is not, so it may show only part of a concurrent transaction.
+   * A key that does not change during the call is always included. Errors: those of `get`.
    */
   list(prefix?: string, options?: ReadOptions): Promise<Map<string, string>>;
   /**

@@ -142,7 +142,7 @@ class HttpClient extends Coordinator implements RaftClient {
    * because the next session must open after that expiry.
    */
   #highestAppliedIndex: number | undefined;
-  /** The server that last completed a command, admin request or linearizable read. The next goes there too. */
+  /** The server that last completed a command, admin request or linearizable read. It gets the next such request. */
   #cachedWriteServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
@@ -382,7 +382,7 @@ class HttpClient extends Coordinator implements RaftClient {
     });
     if (server === undefined) return undefined;
     requireMachine(options.machine, this.#machineName);
-    if (options.startsLease === true && this.#machineName === UNNAMED_MACHINE) await this.#requireKvQueries(options);
+    if (options.startsLease === true && this.#machineName === UNNAMED_MACHINE) await this.#requireKvStore(options);
     const reservation = await this.#reserveSequences(attempts, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
     if (deadline.isExpired) return undefined;
@@ -390,6 +390,7 @@ class HttpClient extends Coordinator implements RaftClient {
     const place = reservation.getPlace();
     const timeoutMs = attempts.startAttempt(deadline);
     const { signal } = deadline;
+    // The batcher's second argument marks a retry, which it sends alone.
     const exchange = await (isSeries
       ? this.#postIdempotent(
           server,
@@ -400,8 +401,8 @@ class HttpClient extends Coordinator implements RaftClient {
     return { server, exchange };
   }
 
-  /** An unnamed machine may be the key-value store or not. Unlike a command, a query finds that out without harm. */
-  async #requireKvQueries(options: CallOptions): Promise<void> {
+  /** Throws unless the unnamed machine is the key-value store. It probes with a query, which changes nothing. */
+  async #requireKvStore(options: CallOptions): Promise<void> {
     try {
       parseKvResponse(await this.query(encodeKvRequest({ op: 'get', key: 'key' }), options));
     } catch (error) {
@@ -531,7 +532,7 @@ function findMachineName(reports: readonly ServerReport[]): string | undefined {
 /** Throws `bad-request` if a request for the machine `expected` must not be sent to `actual`. */
 export function requireMachine(expected: string | undefined, actual: string | undefined): void {
   if (expected === undefined || actual === undefined || canMachinesMix(expected, actual)) return;
-  // The echo machine returns the request, which the caller reports as a response of the wrong machine.
+  // A key-value request may go to `echo`: that machine returns it unchanged, and the caller rejects the response.
   if (expected !== 'kv' || actual !== 'echo') throw createWrongMachineError(expected, actual);
 }
 

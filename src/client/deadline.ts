@@ -29,7 +29,7 @@ export class Deadline {
       this.#bestResponseCounts = counts;
   }
 
-  /** The counts from the status poll with the most responses. The last poll may have had too little time to get any. */
+  /** The counts of the status poll that most nodes answered. The deadline may have cut the last poll short. */
   get responseCounts(): ResponseCounts | undefined {
     return this.#bestResponseCounts;
   }
@@ -53,7 +53,7 @@ export class Deadline {
   async sleep(ms: number, registerWake: (wake: () => void) => void = () => {}): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(finish, ms);
-      // Many calls may share a signal, and Node warns about more than ten listeners.
+      // Listen on a derived signal: many calls may share `this.signal`, and Node warns above ten listeners.
       const signal = this.signal && AbortSignal.any([this.signal]);
       function finish(): void {
         clearTimeout(timer);

@@ -56,7 +56,7 @@ interface ForwardRequest {
   readonly signal: AbortSignal;
   /** Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
-  /** Whether to truncate an oversized response instead of failing. */
+  /** Whether to truncate an oversized response instead of failing, so that the first commands keep their results. */
   readonly truncatesResponse?: boolean;
 }
 

@@ -39,7 +39,7 @@ export class NodeProbe {
     if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
     const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
-    // The header marks the release with data format 1, which cannot form a cluster with this version.
+    // Only the first release (data format 1) sends this header. Its nodes cannot form a cluster with this version.
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
     const error = parseErrorBody(exchange.body);

@@ -1,4 +1,4 @@
-// Separate from deadline.ts, whose type declarations import those of undici, which an application does not have.
+// This type is not in deadline.ts, because that file's declarations need undici's types, which applications lack.
 
 import type { RaftError } from '../lib/errors.ts';
 

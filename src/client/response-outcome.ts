@@ -31,7 +31,7 @@ export type CommandOutcome<T> =
   | AttemptOutcome<T>
   /** This attempt may have been applied, or may be applied later. */
   | { readonly type: 'doubtful'; readonly error: RaftError }
-  /** This attempt was not applied: the cluster has dropped the session, or the response to an earlier attempt. */
+  /** This attempt was not applied: the session has expired, or the cluster no longer has an earlier response. */
   | { readonly type: 'expired'; readonly error: RaftError };
 
 /** Classifies the result of sending one command. Throws if a retry would fail in the same way. */
@@ -39,7 +39,7 @@ export function classifyCommandResult(server: string, exchange: ExchangeResult):
   return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
-/** Like `classifyCommandResult`, for `count` commands. `done` may hold only the first results, and a failure. */
+/** Like `classifyCommandResult`, for `count` commands. `done` may hold an error and only the results before it. */
 export function classifyBatchResult(
   server: string,
   exchange: ExchangeResult,
@@ -149,7 +149,7 @@ function createOldReleaseError(server: string, cause: RaftError): RaftError {
   });
 }
 
-/** Classifies a status request that got no response, for the client's surveys and for all monitors. */
+/** Classifies a status request that got no response. `PROBE_FAILURE_TYPES` explains the resulting types. */
 export function classifyProbeFailure(
   url: string,
   { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
@@ -163,7 +163,6 @@ export function classifyProbeFailure(
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
   const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
-  // `silent`: the connection was accepted, but no response came.
   if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && waitingFor === 'address')
     return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };

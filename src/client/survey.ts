@@ -78,8 +78,8 @@ function findAllDownError(reports: readonly ServerReport[], nodeCount: number): 
 }
 
 /**
- * If no server returned a status, returns the error that explains it: all are down, or some reject this client.
- * `isFinal` is false if at most half reject it, because the others may accept it later.
+ * If no server returned a status, returns the reason: all servers are down, or some reject this client. `isFinal` is
+ * false if at most half of them reject the client, because the others may accept it later.
  */
 export function findClientRejection(
   reports: readonly ServerReport[],
@@ -218,7 +218,7 @@ export async function fetchServerReport(
     const error = createExchangeError(server, exchange);
     const { type } = classifyProbeFailure(server, exchange);
     if (type === 'forbidden' || exchange.cause === 'cluster') return { server, type: 'no-status', error };
-    // After a timeout, a retry may still connect.
+    // The server may be up: it accepted the connection (`silent`), did not speak HTTP (`stranger`), or timed out.
     const isRefused = type !== 'silent' && type !== 'stranger' && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }

@@ -95,7 +95,7 @@ class ResumableWatch {
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
   readonly #keyQueryParams: URLSearchParams;
-  /** The next index to report; undefined until a leader has sent the current index. */
+  /** The next index to report. Without the `from` option, it is undefined until the leader has sent its index. */
   #nextIndex: number | undefined;
   /** The highest log index that any server has sent. */
   #highestSeenIndex = 0;
@@ -107,7 +107,7 @@ class ResumableWatch {
   /** The leader's URL from the last server's error, to be tried next. */
   #leaderHint: string | undefined;
   #failedPassCount = 0;
-  /** The members' URLs, from the last heartbeat or a status. */
+  /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
   #memberUrls: readonly string[] = [];
 
   constructor(client: WatchClientContext, options: WatchOptions) {
@@ -130,7 +130,7 @@ class ResumableWatch {
     }
   }
 
-  /** Reads the member URLs from a status, because a node without a leader rejects a new watch before any heartbeat. */
+  /** Reads the member URLs from the server's status. Without a leader, it rejects a new watch and sends no URLs. */
   async #fetchMemberUrls(server: string): Promise<void> {
     const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
     this.#memberUrls = findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
@@ -252,7 +252,7 @@ class ResumableWatch {
     return this.#phase === 'starting' && this.#getMsSinceProgress() >= this.#timeoutMs;
   }
 
-  /** Records a failure and prepares to try the next server, pausing once all have failed. Throws if a retry would not help. */
+  /** Records a failure, and pauses once all servers have failed. Throws if a retry would not help. */
   async #handleServerFailure(failure: ServerFailure): Promise<void> {
     const { error, reportedBy } = failure;
     if (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
@@ -261,7 +261,7 @@ class ResumableWatch {
     this.#leaderHint = this.#findLeaderHint(error);
     if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length) return;
     const pauseMs = RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
-    this.#throwIfFatal(pauseMs);
+    this.#throwIfPassIsFatal(pauseMs);
     this.#passFailures.length = 0;
     // An abort cuts the pause short. The caller checks the signal.
     await sleep(pauseMs, this.#signal);
@@ -277,14 +277,14 @@ class ResumableWatch {
    * Called after every server has failed once. Throws if the changes were compacted, if another cluster has replaced
    * this one, if most servers reject this client, or if the watch could not start in time.
    */
-  #throwIfFatal(pauseMs: number): void {
+  #throwIfPassIsFatal(nextPauseMs: number): void {
     const compactedFailure = this.#passFailures.find(({ error }) => error.code === 'compacted');
     if (compactedFailure !== undefined) throw compactedFailure.error;
     // The watch cannot resume on another cluster: its log indexes are unrelated.
     const otherClusterFailures = this.#passFailures.filter(({ error }) => error instanceof OtherClusterError);
     if (otherClusterFailures[0] !== undefined && otherClusterFailures.length * 2 > this.#passFailures.length)
       throw otherClusterFailures[0].error;
-    // A rejection can be the fault of one server, for example if its certificate has expired.
+    // Give up only if most servers reject this client: one server may be at fault, as with an expired certificate.
     const rejections = this.#passFailures.filter(({ error }) => error.code === 'not-permitted');
     const rejectingServerCount = new Set(rejections.map(({ server }) => server)).size;
     if (rejections[0] !== undefined && rejectingServerCount * 2 > this.#listCandidateServers().length)
@@ -300,7 +300,7 @@ class ResumableWatch {
     const { length: failureCount } = this.#passFailures;
     if (this.#passFailures.every(({ isRefused }) => isRefused))
       throw failureCount === 1 ? error : createAllDownError(failureCount, error);
-    if (this.#getMsSinceProgress() + pauseMs < this.#timeoutMs) return;
+    if (this.#getMsSinceProgress() + nextPauseMs < this.#timeoutMs) return;
     const answered = this.#passFailures.filter(({ reportedBy }) => reportedBy === 'node').length;
     const responseCounts = { answered, asked: failureCount };
     if (error.code === 'no-leader')

@@ -70,8 +70,8 @@ Ctrl-C ends the faults early.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
-    const machine = await createMachineWorkload(cluster, flags.machine);
-    if (machine !== undefined && flags['lock-clients'])
+    const workload = await createMachineWorkload(cluster, flags.machine);
+    if (workload !== undefined && flags['lock-clients'])
       throw createUsageError('--lock-clients needs the key-value store.');
     const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
     const stopController = new AbortController();
@@ -81,8 +81,8 @@ Ctrl-C ends the faults early.`;
     const chaosRun = new ChaosRun({
       cluster,
       durationMs,
-      machine,
-      lockClientCount: machine === undefined ? (flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS) : 0,
+      machine: workload,
+      lockClientCount: workload === undefined ? (flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS) : 0,
       stopSignal: stopController.signal,
       actions: await createChaosActions(cluster),
       log: (description) => {
@@ -126,7 +126,7 @@ Ctrl-C ends the faults early.`;
     const recordingErrorPromise = recording?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
       ? runChaos()
-      : runAndWriteHistory(flags.history, machine?.sent ?? chaosRun.history.operations, runChaos)
+      : runAndWriteHistory(flags.history, workload?.sent ?? chaosRun.history.operations, runChaos)
     ).finally(() => recordingStopController.abort());
     this.printResult(report, () => this.rewriteSuggestedCommands(renderChaosSummary(report)));
     const recordingError = await recordingErrorPromise;
@@ -136,7 +136,7 @@ Ctrl-C ends the faults early.`;
   }
 }
 
-/** Returns undefined for the key-value store. */
+/** Creates the random commands for a machine from `defineMachine`. Returns undefined for the key-value store. */
 async function createMachineWorkload(
   cluster: Cluster,
   file = cluster.machineFile,

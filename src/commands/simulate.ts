@@ -103,6 +103,8 @@ shows the shortest list of faults that was found, and the command that reproduce
     const jobs = Math.min(flags.jobs ?? availableParallelism(), lastSeed - firstSeed + 1);
     const failedReports: SeedReport[] = [];
     const commandCounts: CommandCounts[] = [];
+    // `answered` counts requests. The rest count seeds: `undecided` if the linearizability check was inconclusive,
+    // `stuck` if no leader could be elected, `skipped` if `raft recover` could not be tested.
     const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
     await this.#runSeedsWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;

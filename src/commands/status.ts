@@ -71,7 +71,7 @@ async function formatStatusReport(overview: ClusterOverview, { localCluster }: T
   return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines])].join('\n');
 }
 
-/** Names the nodes that were removed and have stopped. Empty without a leader, since the members may be stale. */
+/** Names the nodes that were removed and have stopped. Returns none without a leader: the member list may be stale. */
 function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
   if (leader === null) return [];
   // Check for `stopped` too: a node that is rejoining is also removed for a moment, but its process keeps running.

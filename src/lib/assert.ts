@@ -4,8 +4,8 @@ export class AssertionFailure extends Error {
 }
 
 /**
- * Throws if `condition` is false, in production too: a faulty node must not continue. Hot paths pass `messageNumbers`
- * to append, because a template string would be built even if the assertion holds.
+ * Throws if `condition` is false, in production too: a faulty node must not continue. `messageNumbers` are appended to
+ * the message. Hot paths use them instead of a template string, which would be built even if the assertion holds.
  */
 export function assert(condition: unknown, message: string, ...messageNumbers: readonly number[]): asserts condition {
   if (!condition) throw new AssertionFailure([message, ...messageNumbers].join(' '));

@@ -17,7 +17,7 @@ export function toBytes(bytesOrText: Uint8Array | string): Uint8Array {
   return typeof bytesOrText === 'string' ? encodeUtf8(bytesOrText) : bytesOrText;
 }
 
-/** Shorter ASCII text bypasses `TextEncoder`: V8 allocates short arrays on its own heap, which is much cheaper. */
+/** ASCII text up to this length bypasses `TextEncoder`: V8 puts short arrays on its own heap, at far less cost. */
 const SHORT_TEXT_LENGTH_MAX = 64;
 
 function tryEncodeAscii(text: string): Uint8Array | undefined {

@@ -29,7 +29,7 @@ export type RaftErrorCode =
   | 'already-running'
   | 'address-in-use'
   | 'cannot-create'
-  // The node's settings, certificates or files do not fit its cluster or each other. Not a Raft configuration.
+  // The node's settings, certificates or files conflict with its cluster or each other. Unrelated to Raft membership.
   | 'configuration'
   // This node has been removed from its cluster.
   | 'removed'
@@ -138,7 +138,7 @@ export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Converts any thrown value to a `RaftError`. Other errors get the code `unexpected`, and become its cause. */
+/** Converts any thrown value to a `RaftError`. Any other value is wrapped in an `unexpected` error. */
 export function toRaftError(error: unknown): RaftError {
   if (error instanceof RaftError) return error;
   return new RaftError('unexpected', getErrorMessage(error), { cause: error });

@@ -8,7 +8,7 @@ export function isRecord(value: unknown): value is JsonObject {
   return isObjectOrArray(value) && !Array.isArray(value);
 }
 
-/** Looks up text from a file or the network in a table. Unlike `table[key]`, it does not find `constructor`. */
+/** Looks up an untrusted key. Unlike `table[key]`, it ignores inherited properties such as `constructor`. */
 export function findOwnValue<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(table, key) ? table[key] : undefined;
 }

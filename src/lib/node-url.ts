@@ -12,7 +12,7 @@ const PORT_ONLY_PATTERN = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
 
 export type Scheme = 'http' | 'https';
 
-/** Wildcard addresses, as `URL` normalizes them. Other spellings, such as `0` and `[::ffff:0.0.0.0]`, become one of these. */
+/** Wildcard addresses. `URL` normalizes other spellings, such as `0` and `[::ffff:0.0.0.0]`, to one of these. */
 const WILDCARD_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '[::ffff:0:0]']);
 
 export function getDefaultScheme(certificate: object | undefined): Scheme {

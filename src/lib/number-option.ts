@@ -5,7 +5,10 @@ import { createUsageError } from './errors.ts';
 /** Node's timers fire at once if their delay is longer than this, which is almost 25 days. */
 const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Returns a number of at least `min`, or undefined if the option is absent. Errors: `usage`. */
+/**
+ * Returns a number of at least `min`, or undefined if the option is absent. If `integerMax` is given, the number must
+ * also be an integer no larger than that. Errors: `usage`.
+ */
 export function readNumber(name: string, option: unknown, integerMax?: number, min = 0): number | undefined {
   if (option === undefined || option === null) return undefined;
   const value = typeof option === 'string' && option.trim() !== '' ? Number(option) : option;

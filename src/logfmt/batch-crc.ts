@@ -53,10 +53,11 @@ declare const WebAssembly:
  * Verifies the checksums of many frames at once, several times as fast as one by one.
  *
  * CRC-32 is the remainder of a polynomial division over GF(2). If the first four bytes of a message are inverted and
- * its inverted checksum is appended, the result is a codeword: its remainder is 0. So is that of a sum of codewords
- * at any positions. A frame starts with its checksum. Moving each checksum after its frame, into the first four bytes
- * of the next frame, turns a batch of frames into such a sum, so the batch is valid if its remainder is 0. One
- * damaged frame always changes the remainder. Damage to several frames is missed with a probability of 2^-32.
+ * its inverted checksum is appended, the result is a codeword: its remainder is 0. A sum (XOR) of codewords, shifted
+ * to any positions, also has the remainder 0. A frame starts with its checksum. Moving each checksum after its frame,
+ * into the first four bytes of the next frame, turns a batch of frames into such a sum, so the batch is valid if its
+ * remainder is 0. One damaged frame always changes the remainder. Damage to several frames is missed with a
+ * probability of 2^-32.
  *
  * Only the last 4018 bytes need a real division. With y = x^8 (a shift by one byte), 1 + y^1837 + y^2091 + y^4018 is
  * a multiple of the CRC-32 polynomial. So an earlier byte can be dropped, without changing the remainder, by XORing

@@ -3,8 +3,8 @@ import smallCrc32 from 'crc-32';
 import crc32cModule from 'crc-32/crc32c.js';
 
 /**
- * The size from which the native CRC is faster than JavaScript (on Node 20.20, 24 bytes: 98 ns against 41 ns; 64 KiB:
- * 9.6 µs against 28.6 µs).
+ * The size from which zlib's CRC is faster than the one in JavaScript. On Node 20.20, zlib takes 98 ns for 24 bytes
+ * and 9.6 µs for 64 KiB; JavaScript takes 41 ns and 28.6 µs.
  */
 const NATIVE_CRC_BYTES_MIN = 448;
 

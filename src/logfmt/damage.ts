@@ -58,7 +58,7 @@ export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>)
   return kind === 'zero-tail' && !fatal;
 }
 
-/** `log` once a valid frame is found. Only then does a header with a wrong checksum count as a damaged frame. */
+/** Whether a valid frame has shown that the file is a log. Until then, bad bytes may mean that it is not a log. */
 export type FileIdentity = 'log' | 'unknown';
 
 /** What a scan knows about a damaged region. Offsets are from the start of the file. */
@@ -161,6 +161,7 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
     }
     return createGarbageVerdict(evidence);
   }
+  // A damaged frame still has two plausible values among TERM, INDEX and SIZE.
   if (countPlausibleFields(header, expected) < 2) return createGarbageVerdict(evidence);
   const declaredEnd = getDeclaredFrameEnd(evidence);
   if (declaredEnd === undefined) {

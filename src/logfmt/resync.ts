@@ -22,7 +22,7 @@ export type DamageStart = Pick<
 /** The maximum index distance between the damaged frame and the next valid frame. */
 const INDEX_JUMP_MAX = 2 ** 24;
 
-/** The minimum offset, within a valid frame, at which trailing zeros can begin: just past the first byte of SIZE. */
+/** SIZE is never 0, so at least this many bytes of a valid frame precede the file's trailing zeros. */
 const FRAME_NONZERO_BYTES_MIN = FRAME_FIELD_OFFSETS.size + 1;
 
 const UINT32_RANGE = 0x1_0000_0000;
@@ -57,7 +57,7 @@ export function* findDataEnd(window: FileWindow, startOffset: number): ReadSteps
   let end = window.fileBytes;
   while (end > startOffset) {
     const start = Math.max(startOffset, end - window.chunkBytes);
-    yield* window.load(start, end - start, 0);
+    yield* window.load(start, end - start, 0); // No read-ahead, because this reads backwards.
     end = Math.min(end, window.fileBytes);
     for (
       let bufferOffset = Math.min(end - window.chunkOffset, window.bytes.length) - 1;
@@ -114,11 +114,12 @@ interface Candidate extends NextFrame {
   readonly endOffset: number;
 }
 
-/** Returns the frame that the damaged frame's SIZE points to, if all its header fields are plausible. */
+/** Returns the frame that the damaged frame's SIZE points to, if its term, index and size are all plausible. */
 function* findFrameBySize(window: FileWindow, damage: DamageStart): ReadSteps<NextFrame | undefined> {
   const { header, expected, sizeWithoutBitFlip } = damage;
   const size = sizeWithoutBitFlip ?? header.size;
   const offset = damage.offset + FRAME_HEADER_BYTES + size;
+  // `fileIdentity` is `log` once a valid frame was found. Until then, the header may be arbitrary bytes.
   const canTrustHeader = damage.fileIdentity === 'log' || sizeWithoutBitFlip !== undefined;
   if (!canTrustHeader || expected.index === undefined || !isPlausibleSize(size)) return undefined;
   if (offset + FRAME_NONZERO_BYTES_MIN > damage.dataEnd) return undefined;
@@ -130,7 +131,7 @@ function* findFrameBySize(window: FileWindow, damage: DamageStart): ReadSteps<Ne
     : undefined;
 }
 
-/** Finds the next header in the current chunk that could continue the log. It is about as fast as reading. */
+/** Finds the next header in the current chunk that could continue the log. For speed, it computes no checksums. */
 function findPlausibleHeader(window: FileWindow, offset: number, damage: DamageStart): number | undefined {
   const { view, chunkOffset } = window;
   const lastBufferOffset = Math.min(

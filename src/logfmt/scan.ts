@@ -97,7 +97,7 @@ const CRC32_POLYNOMIAL = 0xedb88320;
 /** Disks write sectors of this size, or a multiple of it, atomically. */
 const SECTOR_BYTES = 512;
 
-/** A sector of zeros proves a lost write only with this much overlap, because a command may end in a few zeros. */
+/** To prove a lost write, a sector of zeros must cover this much of a frame: a command may end in a few zeros. */
 const SECTOR_OVERLAP_BYTES_MIN = 16;
 
 /** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
@@ -174,7 +174,7 @@ class LogScanner {
         // A running node may still be writing this frame. Find the end of the data first, then retry: by then,
         // everything before that end has been written.
         this.#dataEnd = yield* findDataEnd(this.#window, offset);
-        // One read can see a later frame without an earlier one, if both were written while it was copying.
+        // Read the chunk again: a read that overlaps with writes can return a later frame but miss an earlier one.
         if (this.#options.mayBeGrowing === true && this.#dataEnd > offset) this.#window.discardChunk();
       } else {
         offset = yield* this.#handleDamage(offset, this.#dataEnd);
@@ -277,6 +277,7 @@ class LogScanner {
       sectorEndMax: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
+    // The frame looks complete if it fits in the damaged range and two of TERM, INDEX and SIZE are plausible.
     if (declaredEnd !== undefined && declaredEnd <= evidence.endOffset && countPlausibleFields(header, expected) >= 2)
       this.#truncation.maybeAcknowledged ||= !(yield* hasLostSector(this.#window, search, header));
   }

@@ -15,7 +15,7 @@ const SNAPSHOT_MAGIC = encodeUtf8('raft-snapshot 1\n');
 
 const BLOCK_HEADER_BYTES = 12;
 
-/** The maximum content length of a block. Encoding one block takes only a few milliseconds, so other work can run in between. */
+/** The maximum content length of a block. A block encodes in a few milliseconds, so other work is not delayed. */
 export const BLOCK_BYTES_MAX = 64 * 1024;
 
 const BLOCK_NUMBER_OFFSET = 4;
@@ -32,7 +32,7 @@ export function* encodeSnapshot(info: SnapshotInfo, state: Iterable<Uint8Array>)
 /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
 export type ReadFile = (position: number, length: number) => Promise<Uint8Array>;
 
-/** Reads a snapshot file. Returns undefined if it is damaged or truncated. Throws `unsupported` if another version wrote it. */
+/** Returns undefined if the file is damaged or truncated. Throws `unsupported` if another version wrote it. */
 export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined> {
   const blocks: Uint8Array[] = [];
   const fileBytes = await readBlocks(read, (block) => blocks.push(block));
@@ -111,8 +111,8 @@ function decodeBlock(blockNumber: number, block: Uint8Array): Uint8Array | undef
 }
 
 /**
- * Encodes block 0. From cluster feature level 1 on, `index` is written as `through`, so that release 0.1.0 rejects
- * the snapshot. It would otherwise ignore `level` and serve a different state than the other nodes.
+ * Encodes block 0. From cluster feature level 1 on, `index` is stored under the key `through`, so that release 0.1.0
+ * rejects the snapshot. That release would otherwise ignore `level` and serve a different state than the other nodes.
  */
 function encodeInfo({ clusterId, index, term, timeMs, configuration, level = 0 }: SnapshotInfo): Uint8Array {
   const position = level === 0 ? { index } : { level, through: index };

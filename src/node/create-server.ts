@@ -33,7 +33,7 @@ export interface CreateServerOptions {
   readonly dataDir: string;
   /** A function that applies commands, or a state machine that also answers queries. */
   readonly apply: ApplyFunction | StateMachine;
-  /** The id that all members share. Default: derived from the initial configuration. A later member needs it. */
+  /** The cluster's id. Default: derived from the initial configuration. A node that joins later must set it. */
   readonly clusterId?: string;
   readonly timing?: Timing;
   /** Default: nothing is logged. */

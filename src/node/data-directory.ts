@@ -71,7 +71,7 @@ export async function openDataDirectory(
   const isNew = await isUninitialized(disk);
   const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
-  // Derive the id only for a new directory: after a recovery, the stored id differs from the derived one.
+  // Derive the cluster id from the members only for a new directory: a recovery gives the cluster a different id.
   const clusterId = isJoining
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
@@ -105,8 +105,8 @@ export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | 
 }
 
 /**
- * Throws `configuration` if the log is of a defined machine and `machine` is another, or the reverse. Call it if no
- * saved settings name the machine. A snapshot is checked when it is loaded.
+ * Throws `configuration` if `machine` did not write the log. This is detectable only if the writer or `machine` is a
+ * defined machine. Call it if no saved settings name the machine. A snapshot is checked separately, when it is loaded.
  */
 export async function requireLogOwner({ store, recovered }: OpenedStore, machine: string): Promise<void> {
   if (recovered.snapshot !== undefined || recovered.lastIndex === 0) return;

@@ -37,7 +37,7 @@ import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 /** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
 
-/** Timeout for fetching a peer's status. Shorter than the timeout of a client that waits for the result. */
+/** Timeout for fetching a peer's status. It is shorter than the timeout of the client that asked for that status. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
@@ -200,7 +200,10 @@ export class HttpNetwork implements Network {
     });
   }
 
-  /** Checks a future member's machine, and adds its commands. A built-in or unnamed machine leaves that to the hello. */
+  /**
+   * Checks that a future member runs a compatible state machine, and returns `peer` with that machine's command names.
+   * Skips this if this node's machine is built-in or unnamed: the nodes then compare machines in their hello headers.
+   */
   async #checkPeerMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
     const { machine, tls } = this.#options;
     if (machine === null || isBuiltInName(machine)) return peer;

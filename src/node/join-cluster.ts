@@ -14,7 +14,10 @@ import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 
 const RETRY_DELAY_MS = 500;
 
-/** Attempts before another process with this id counts as running: a leader reports a stopped one for a while. */
+/**
+ * How often to retry while the leader reports another running node with this id. That node may just have stopped,
+ * which the leader notices only after a while.
+ */
 const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 
 export interface JoinOptions {
@@ -175,6 +178,7 @@ class ClusterJoiner {
     if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
     logger.info(`asking ${url} to make this node a ${this.#wantedSuffrage}`);
+    // `false`: the change is not forced.
     const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, false));
     logger.info(`this node is now a ${this.#wantedSuffrage} (configuration ${index})`);
     return 'done';
@@ -220,7 +224,7 @@ class ClusterJoiner {
     return `raft node rejoin --data-dir ${quoteShellArg(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
   }
 
-  /** Stops a `left-out` node that has no record of membership. Only former members learn of removal from peers. */
+  /** Throws if a `left-out` node has no record of being a member: only a former member learns of removal from peers. */
   throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
     if (this.#wasSeenAsMember) {

@@ -2,10 +2,10 @@ import { getErrorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 
-/** The pause before a task that has failed runs again. Without a retry, no node would do its work. */
+/** The delay before a failed task is retried. Only the leader runs it, so no other node would take over. */
 const RETRY_DELAY_MS = 1_000;
 
-/** How long a stopping node waits for its tasks to return after their signal. */
+/** How long a stopping node waits for its tasks to return after it has aborted them. */
 const STOP_WAIT_MS = 5_000;
 
 /** `term` grows with each leadership, so another system can use it as a fencing token. */
@@ -19,7 +19,7 @@ interface LeadershipPeriod {
 /** Runs tasks once for each term in which this node leads. */
 export class Leadership {
   readonly #logger: Logger;
-  /** For each task, its latest run. The next waits for it, so that a task never overlaps itself in one process. */
+  /** The latest run of each task. A new run waits for it, so that two runs of a task never overlap in one process. */
   readonly #runs = new Map<{ readonly task: LeaderTask }, Promise<void>>();
   #period: LeadershipPeriod | undefined;
   #isClosed = false;
@@ -42,7 +42,7 @@ export class Leadership {
     const previous = this.#period;
     const period = term === undefined || this.#isClosed ? undefined : { term, controller: new AbortController() };
     this.#period = period;
-    // The core reports its role in the middle of a step, where the user's listeners must not run.
+    // Defer the abort: this is called in the middle of a Raft step, when the user's abort listeners must not run.
     queueMicrotask(() => previous?.controller.abort());
     if (period === undefined) return;
     for (const [registration, run] of this.#runs)

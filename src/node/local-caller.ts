@@ -16,8 +16,8 @@ export class LocalCaller implements CallTransport {
   readonly #getServer: () => Server;
   #session: ClientSession | undefined;
   #pendingCount = 0;
-  /** Set once calls are refused. Aborted when the last one has finished. */
-  #idle: AbortController | undefined;
+  /** Set once `drain` has begun to refuse new calls. Aborted when the last pending call finishes, to wake `drain`. */
+  #drainController: AbortController | undefined;
   #isClosed = false;
 
   constructor(getServer: () => Server) {
@@ -59,10 +59,10 @@ export class LocalCaller implements CallTransport {
     }
   }
 
-  /** Refuses new calls, and waits a limited time for the others, whose outcome a stop would leave unknown. */
+  /** Refuses new calls, and waits a limited time for pending ones: stopping now would leave their outcome unknown. */
   async drain(): Promise<void> {
-    this.#idle ??= new AbortController();
-    if (this.#pendingCount > 0) await sleep(CLIENT_TIMEOUT_MS, this.#idle.signal);
+    this.#drainController ??= new AbortController();
+    if (this.#pendingCount > 0) await sleep(CLIENT_TIMEOUT_MS, this.#drainController.signal);
   }
 
   /** Ends the retries of the remaining calls, because the node has stopped for good. */
@@ -71,7 +71,7 @@ export class LocalCaller implements CallTransport {
   }
 
   #startCall({ timeoutMs = CLIENT_TIMEOUT_MS, signal }: CallOptions): Deadline {
-    if (this.#idle !== undefined) throw createStoppedError();
+    if (this.#drainController !== undefined) throw createStoppedError();
     this.#pendingCount++;
     return new Deadline(timeoutMs, signal);
   }
@@ -82,7 +82,7 @@ export class LocalCaller implements CallTransport {
   }
 
   #finishCall(): void {
-    if (--this.#pendingCount === 0) this.#idle?.abort();
+    if (--this.#pendingCount === 0) this.#drainController?.abort();
   }
 
   async #attemptCommand(
@@ -94,7 +94,7 @@ export class LocalCaller implements CallTransport {
     let session = attempts.session ?? this.#session;
     if (session === undefined) {
       try {
-        // This node's applied index may be far behind, and a session that opens there would count as expired.
+        // Open the session at a read index. At this node's applied index, which may lag, it could count as expired.
         const index = await server.readIndex(toRequestOptions(deadline, deadline.getRemainingMs()));
         this.#session ??= new ClientSession(index);
         session = this.#session;

@@ -66,7 +66,7 @@ export class LocalHub {
   #createForwarder(): Forwarder {
     return {
       commands: async (leader, commands, signal) => {
-        // Forwards only the first command of a batch. `place` is its position in its client's session.
+        // A forwarder may handle only a prefix of the commands. `place` is a session id and a sequence number.
         const { command, place, caller } = requirePresent(commands[0], 'first command');
         const options = { signal, place, caller, forwarded: true };
         return { results: [await this.#requireServer(leader).command(command, options)] };

@@ -27,7 +27,7 @@ type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
 
-/** Spells a setting for a message, as a flag or as an option. `name` is that of the flag. */
+/** Formats a setting for a message, as a CLI flag or as a `startNode` option. `name` is the flag without `--`. */
 export type SettingFormatter = (name: string, value?: string | number) => string;
 
 const formatFlag: SettingFormatter = (name, value) => (value === undefined ? `--${name}` : `--${name} ${value}`);
@@ -85,7 +85,7 @@ export function resolveNodeSettings(
   return { ...settings, join, peers, advertise: selfUrl };
 }
 
-/** A user's machine is never the default, because no tool loads code that a data directory names. */
+/** Reuses the saved machine only if it is built in: a data directory must never decide which code is loaded. */
 function getDefaultMachine(saved: StartupSettings | undefined): string {
   return saved !== undefined && isBuiltInName(saved.machine) ? saved.machine : MACHINE_NAMES[0];
 }
@@ -93,6 +93,7 @@ function getDefaultMachine(saved: StartupSettings | undefined): string {
 /** Throws `configuration` if the node has run with another machine. */
 export function requireSavedMachine(machine: string, saved: StartupSettings | undefined, format = formatFlag): void {
   if (saved === undefined || machine === saved.machine) return;
+  // `format` is `formatFlag` for the CLI, which needs different advice than a caller of `startNode`.
   if (format === formatFlag && isBuiltInName(machine) && isBuiltInName(saved.machine))
     throw new RaftError(
       'configuration',

@@ -29,7 +29,7 @@ import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './start
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
-  /** Creates the machine that `machine` names. Not needed for a built-in one. */
+  /** Creates the state machine; the inherited `machine` is only its name. Not needed for a built-in machine. */
   readonly createMachine?: MachineType['create'] | undefined;
   /** The cluster id. If undefined, a new data directory derives it from `peers`. */
   readonly clusterId: string | undefined;
@@ -150,8 +150,8 @@ export function toStartupSettings(options: NodeOptions): StartupSettings {
 interface JoinStartupState {
   readonly credentials: Credentials | undefined;
   /**
-   * Whether the node had log entries at startup. Checking later would mislead: before the node requests to join, the
-   * leader may send it the log meant for an earlier node with the same id.
+   * Whether the node had log entries at startup. A later check would mislead: if an earlier member had the same id,
+   * the leader may replicate to this node before it has requested to join.
    */
   readonly hadEntriesAtStartup: boolean;
 }
@@ -226,6 +226,7 @@ function createNodeServer(
     openStore: async (members) => {
       const store = await openDataDirectory(directoryOptions, members);
       try {
+        // Without saved settings, only the log shows which state machine the data belongs to.
         if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireLogOwner(store, options.machine);
       } catch (error) {
         await store.store.close();

@@ -24,7 +24,7 @@ export interface RaftNode {
   readonly id: string;
   /** The base URL at which clients and other nodes reach this one. */
   readonly url: string;
-  /** Whether this node believes that it leads. That can be out of date: see `whileLeader`. */
+  /** Whether this node believes that it leads. The belief can be out of date: see `whileLeader`. */
   readonly isLeader: boolean;
   /** A client of this node's cluster: for the key-value store, for commands as bytes, and for administration. */
   readonly client: RaftClient;
@@ -33,9 +33,9 @@ export interface RaftNode {
   /** Throws `stopping` unless the node runs. */
   status(): ServiceStatus;
   /**
-   * Runs `task` each time this node becomes the leader, and aborts its signal when that ends. A task that throws runs
-   * again after a second. A leader that is paused or cut off learns of its successor late, so the tasks of two nodes
-   * can overlap: let a command decide whatever must happen once.
+   * Runs `task` each time this node becomes the leader, and aborts the task's signal when the leadership ends. A task
+   * that throws runs again after a second. A leader that is paused or cut off learns of its successor late, so the
+   * tasks of two nodes can overlap. If something must happen only once, decide it in a replicated command.
    */
   whileLeader(task: LeaderTask): void;
   /** Ends the tasks, waits for the calls in progress, hands over the leadership, and closes the data directory. */
@@ -48,8 +48,8 @@ export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<
 
 /**
  * Starts a node as `raft node run` does: it bootstraps or joins a cluster, and replaces damaged data by itself.
- * Resolves when it listens, and with `join` when it is a member. Errors: `usage`, `configuration`, `already-running`,
- * `address-in-use`, `damaged`, `unreachable`, `unsupported`.
+ * Resolves once the node listens or, with `join`, once it is a member. Errors: `usage`, `configuration`,
+ * `already-running`, `address-in-use`, `damaged`, `unreachable`, `unsupported`.
  *
  * @example
  * ```ts
@@ -62,8 +62,8 @@ export function startNode<State, Commands, Queries>(
   options: StartNodeOptions & { readonly machine: MachineDefinition<State, Commands, Queries> },
 ): Promise<MachineNode<Commands, Queries>>;
 /**
- * Starts a node with a plain state machine, or with the key-value store if there is none. A node that replaces damaged
- * data needs a new machine, so pass a function unless the machine has `snapshot` and `restore`.
+ * Starts a node with a plain state machine, or by default with the key-value store. A node that replaces damaged data
+ * needs a fresh machine, so pass a function that creates one, unless the machine has `snapshot` and `restore`.
  */
 export function startNode(
   options: StartNodeOptions & { readonly machine?: StateMachine | (() => StateMachine) | undefined },
@@ -118,7 +118,10 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
   };
 }
 
-/** Runs the node in the background, and waits until it has started and joined. */
+/**
+ * Runs the node in the background, and waits until it has started and joined. The node is reopened after it replaces
+ * damaged data, so `getCurrent` returns the latest instance. `ended` resolves when the node has stopped for good.
+ */
 async function launch(options: NodeOptions, leadership: Leadership, { keepDamaged, signal }: StartNodeOptions) {
   const stopController = new AbortController();
   const requestStop = () => stopController.abort();
@@ -147,11 +150,11 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
 
 const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };
 
-/** Like an unhandled rejection, a failure that nobody waits for ends the process: it would live on without a node. */
+/** Exits so that the process does not run on without its node, unless the caller has read `stopped` (`isObserved`). */
 function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, isObserved: boolean): void {
   logger.warn([`The node has stopped. ${message}`, ...suggestions].join('\n  '));
   process.exitCode = getExitCode(code);
-  // A warning is printed on the next tick.
+  // Delay the exit, because `process.emitWarning` prints on the next tick.
   if (!isObserved) setImmediate(() => process.exit());
 }
 

@@ -1,4 +1,4 @@
-// The options of `startNode`, and their conversion to the settings that the flags of `raft node run` give.
+// The options of `startNode`, and their conversion to the same settings as the flags of `raft node run`.
 
 import { createServer } from 'node:net';
 import { resolve } from 'node:path';
@@ -43,7 +43,7 @@ export interface StartNodeOptions {
   readonly join?: string | readonly string[] | undefined;
   /** With `join`: copy the log, but do not vote. */
   readonly learner?: boolean | undefined;
-  /** Default: the id in the certificate, or that of this address in `peers` or in the cluster, or a new one. */
+  /** Default: the id in the certificate, else the id of this address in `peers` or the cluster, else a new id. */
   readonly id?: number | string | undefined;
   /** A display name. Default: `node-ID`. */
   readonly name?: string | undefined;
@@ -77,7 +77,7 @@ const formatOption: SettingFormatter = (flag, value) => {
   return value === undefined ? `the option ${name}` : `${name}: ${typeof value === 'string' ? `'${value}'` : value}`;
 };
 
-/** The range of the ids that are derived from addresses. It lies above those that people choose. */
+/** Node ids that are derived from addresses start here, above the ids that people choose. */
 const DERIVED_ID_MIN = 100_000_000;
 
 /** Errors: `usage`, `configuration`, and with `join` those of `fetchClusterStatus`. */
@@ -144,7 +144,7 @@ async function findId({ listen, advertise, peers, join, tls }: NodeFlags, machin
   const { host, port } = address;
   const self = members?.find(({ url }) => url && toHostPort(url).host === host && toHostPort(url).port === port);
   if (self !== undefined) return requireNodeId(self.id);
-  // The next free number would be the same for two nodes that join at once.
+  // Hash the address instead of taking the next free id, which two nodes that join at once would both choose.
   if (join !== undefined)
     return requireNodeId(String(DERIVED_ID_MIN + (hashText(INITIAL_HASH, `${host}:${port}`) % (9 * DERIVED_ID_MIN))));
   throw createUsageError(`The option peers does not include this node (${host}:${port}).`, [

@@ -22,9 +22,9 @@ import type { TargetCluster } from './target-cluster.ts';
 const RETRY_MS = 250;
 
 export interface StopPermitOptions {
-  /** How long to reserve the stop. Undefined only checks, and makes no reservation. */
+  /** How long the reservation lasts. If undefined, the stop is only checked, and no reservation is made. */
   readonly reserveMs?: number | undefined;
-  /** Whether to share an existing reservation of the same node with its `owner`. Default: never. */
+  /** If `owner` has already reserved this node, decides whether to share that reservation. Default: never. */
   readonly canShareWith?: (owner: string) => boolean;
   readonly ownerPrefix?: string;
   /** How long to keep retrying while the stop is denied. */
@@ -68,6 +68,7 @@ export async function requestStopPermit(
     } catch (error) {
       const { code, message } = toRaftError(error);
       const isDenied = code === 'quorum-at-risk';
+      // Retry after an outage, such as an election, even if the caller does not want to wait for a denied stop.
       const retryLimitMs = isDenied ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
       if ((!isDenied && !isOutage(error)) || performance.now() - startedAtMs >= retryLimitMs) throw error;
       if (message !== lastReason) onWait?.(message);

@@ -23,8 +23,8 @@ export const MACHINE_NAME = Symbol('machine name');
 export const COMMAND_SET = Symbol('command set');
 
 /**
- * The commands of a defined machine. The log records which of them are enabled, so that a service can be upgraded
- * node by node: see `ClusterLevel`.
+ * The commands of a defined machine. The log records which of them are enabled, so that the user's code can be
+ * upgraded node by node: see `ClusterLevel`.
  */
 export interface CommandSet {
   /** The commands that this version of the machine has. They include all enabled ones. */
@@ -45,8 +45,8 @@ export interface BuiltInMachine extends StateMachine {
   /** Set for a defined machine. Its `snapshot` reads the live state, so applying must pause meanwhile. */
   readonly [COMMAND_SET]?: CommandSet;
   /**
-   * Applies a command by the rules of a feature level (see `LEVEL_MAX`). The level is -1 for entries of data format
-   * 1. The rules of a level never change. `timeMs` is the timestamp of the command's entry.
+   * Applies a command by the rules of a feature level (see `LEVEL_MAX`). Entries in the old data format 1 have
+   * `FORMAT_1_LEVEL` (-1). The rules of a level never change. `timeMs` is the timestamp of the command's entry.
    */
   apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
   /**

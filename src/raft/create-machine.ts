@@ -7,7 +7,7 @@ import { EchoMachine } from './machine/echo-machine.ts';
 import { MACHINE_NAMES } from './machine/machine-name.ts';
 import type { StateMachine } from './state-machine.ts';
 
-/** A kind of state machine. A node creates a new one at each start, and a tool for each replay. */
+/** A kind of state machine. `create` is called each time a node starts, and each time a tool replays a log. */
 export interface MachineType {
   /** One of `MACHINE_NAMES`, `CUSTOM_MACHINE`, or the name in `definition`. */
   readonly name: string;

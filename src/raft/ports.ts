@@ -28,11 +28,11 @@ export interface LogStore {
    * too high. After a failure the store remains usable, and the next call tries again.
    */
   saveCommitHint(index: LogIndex): Promise<void>;
-  /** Tests whether the disk accepts writes, by rewriting data unchanged. Older implementations lack it. */
+  /** Tests whether the disk accepts writes, by rewriting data unchanged. Optional for backward compatibility. */
   writeAgain?(): Promise<void>;
-  /** Whether the open log files are still at their paths, not deleted or replaced. Older implementations lack it. */
+  /** Whether the open log files have not been deleted, moved or replaced. Optional for backward compatibility. */
   isFindable?(): Promise<boolean>;
-  /** Returns the index of the first entry, or of the next one if the log is empty. A snapshot has the earlier ones. */
+  /** Returns the index of the first entry, or the next index if the log is empty. Earlier entries are in a snapshot. */
   firstIndex(): LogIndex;
   /** Returns the size of the log, without preallocated space. */
   logBytes(): number;
@@ -103,7 +103,7 @@ export interface PeerMemory {
   remember(peer: NodeId, remembered: RememberedPeer): void;
   /** Writes changes to disk. */
   save(): void;
-  /** Receives a message for the operator when `save` fails: once, until it has succeeded again. */
+  /** Called with a warning when `save` fails. It is not called again until a save has succeeded. */
   onSaveFailure?: (warning: string) => void;
   /**
    * Keeps the records of `peers` and the most recent ones of other nodes, and drops the rest. Records of former
@@ -123,7 +123,7 @@ export interface OpenedStore {
   freeBytes(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
   readonly members: readonly PeerAddress[];
-  /** Resolves if this process may have lost its lock on the data directory to another. The node must then stop immediately. */
+  /** Resolves if another process may have taken the lock on the data directory. The node must then stop at once. */
   readonly lost?: Promise<RaftError> | undefined;
 }
 
@@ -132,7 +132,7 @@ export interface LocalIdentity {
   readonly id: NodeId;
   /** Identical on all nodes of a cluster. Messages from other clusters are rejected. */
   readonly clusterId: string;
-  /** A random id, created with the data directory. A node that restarts without its data has a different incarnation. */
+  /** A random id, created with the data directory. A node that restarts without its data gets a new incarnation. */
   readonly incarnation: string;
 }
 
@@ -149,7 +149,7 @@ export interface Hello extends LocalIdentity {
   readonly format: number;
   /** The name of the state machine; null if it has none. */
   readonly machine: string | null;
-  /** The commands that the sender's version of a defined machine has. */
+  /** The names of the commands that the sender supports, if it runs a defined machine. */
   readonly commands?: readonly string[] | undefined;
   /** How many times the node has started with this data directory. */
   readonly startCount: number;
@@ -169,7 +169,7 @@ export interface Hello extends LocalIdentity {
   readonly name?: string;
   /** Whether the operator has declared that the node has moved from its configured address to `url`. */
   readonly hasMoved?: boolean;
-  /** The log index of the node's latest configuration entry that lists its incarnation. Undefined for initial members. */
+  /** The index of the latest configuration entry that lists the sender's incarnation. Undefined for initial members. */
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node is still waiting for a majority to confirm that it has lost no data. */
   readonly isUnproven?: boolean | undefined;
@@ -181,15 +181,15 @@ export interface Hello extends LocalIdentity {
    */
   readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
   /**
-   * The sender's verdict on whether the receiver has lost data. Sent only to a receiver that has reported
-   * `isUnproven` or has lost data, because such a node may not know the sender and so may never query it.
+   * The sender's verdict on whether the receiver has lost data. Sent only to a receiver that has reported `isUnproven`
+   * or has lost data. Such a receiver may not know that the sender is a member, so it might never ask for the verdict.
    */
   readonly comparison?: Comparison;
   /** A summary of the sender's cluster. Sent only to nodes of another cluster. */
   readonly group?: ClusterDescription;
 }
 
-/** A node's verdict on whether a peer's process (`run`) has lost data. `voters` are the judging node's. */
+/** A node's verdict on whether a peer's process (`run`) has lost data. `voters` is from the sender's configuration. */
 export interface Comparison {
   readonly run: string;
   readonly finding: Finding;
@@ -322,7 +322,7 @@ export interface Clock {
   wallMs(): number;
   /** Calls `callback` after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
-  /** Calls `callback` after pending I/O events, like `setImmediate`, so that events that arrive together share a batch. */
+  /** Calls `callback` after pending I/O events, like `setImmediate`, so that simultaneous events share a batch. */
   soon(callback: () => void): void;
 }
 

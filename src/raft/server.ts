@@ -164,7 +164,7 @@ export class Server implements RaftService {
     return await this.#requireRunning().machineService.query(query, consistency, options);
   }
 
-  /** Called by the HTTP routes, not by programs. */
+  /** Internal, for the HTTP routes: runs a query that is encoded as bytes only if it must be forwarded. */
   [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result> {
     return this.#requireRunning().requests.readTyped(query, options);
   }
@@ -236,7 +236,7 @@ export class Server implements RaftService {
     return this.#requireRunning().getStats();
   }
 
-  /** Tests an idle disk, so that `stats` can report whether it accepts writes. Takes about a second at most. */
+  /** Makes a test write if the disk is idle, so that `stats` can report a failure. Takes about a second at most. */
   checkDisk(): Promise<void> {
     return this.#requireRunning().checkDisk();
   }

@@ -50,7 +50,7 @@ export interface TypedQuery<Result> {
   readonly decode: (response: Uint8Array) => Result;
 }
 
-/** The key of a method that only this package calls. */
+/** The key of the `RaftService` method that runs a `TypedQuery`. It is a symbol because the method is internal. */
 export const READ_TYPED = Symbol('read typed');
 
 /** The interface of a running node, which `Server` implements. */
@@ -75,7 +75,7 @@ export interface RaftService {
   commands(commands: readonly ClientCommand[], options?: RequestOptions): AsyncIterable<CommandResult>;
   /** Queries the state machine without writing to the log. */
   query(query: Uint8Array, consistency: Consistency, options?: QueryOptions): Promise<Uint8Array>;
-  /** A linearizable `query`, which saves the leader from encoding and parsing. */
+  /** Like a linearizable `query`, but encodes the query and its result only if it must be forwarded to the leader. */
   [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result>;
   /**
    * Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). A node

@@ -167,7 +167,7 @@ export interface DiskStats {
   readonly isAlmostFull: boolean;
   /** Whether the open log files were deleted or replaced, so that the node will lose its data when it stops. */
   readonly isLogLost?: boolean;
-  /** The error of the last test write, if it failed. */
+  /** The error of the last write with which the idle node tested its disk, if that write failed. */
   readonly failure?: string;
 }
 

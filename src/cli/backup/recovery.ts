@@ -122,11 +122,11 @@ export function suggestRecoveryCommands(
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */
 export function suggestSalvageCommands(
-  { directory, location, snapshotPath, readableThrough, machine: owner }: Survivor,
+  { directory, location, snapshotPath, readableThrough, machine: recordedMachine }: Survivor,
   machine?: string,
 ): readonly string[] {
   if (readableThrough === 0n) return [];
-  const machineArgument = formatMachineArgument(machine, owner);
+  const machineArgument = formatMachineArgument(machine, recordedMachine);
   // No `location` means that the directory has no log to replay.
   return location === undefined && snapshotPath !== undefined
     ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
@@ -156,7 +156,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   ];
 }
 
-/** Describes which writes a recovery keeps and loses. No acknowledged entry up to `safeThrough` is missing. */
+/** Describes which writes a recovery keeps and loses. It keeps all acknowledged entries up to `safeThrough`. */
 function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;

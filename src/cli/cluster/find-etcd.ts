@@ -65,7 +65,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
     urls: etcdUrls,
     tls,
     credentials: login,
-    // The user's settings, which suggested `etcdctl` commands repeat.
+    // The watcher repeats these settings of the user in the `etcdctl` commands that it suggests.
     etcdctl: {
       flags: Object.fromEntries(
         Object.entries(etcdctlFlags).flatMap(([name, value]) => (value ? [[name, value]] : [])),
@@ -80,7 +80,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
 
 const ETCD_ONLY_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
 
-/** Throws `usage` for an etcd-only flag. Call it if no endpoints are given, as the flag would have no effect. */
+/** Throws `usage` if an etcd-only flag is set. Call this if there are no endpoints: such a flag then has no effect. */
 function rejectEtcdFlags(flags: EtcdFlags): void {
   const name = ETCD_ONLY_FLAGS.find((each) => flags[each] !== undefined);
   if (name === undefined) return;

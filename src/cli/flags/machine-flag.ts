@@ -81,10 +81,10 @@ function suggestLoadFix(file: string, error: unknown): readonly string[] {
 }
 
 /**
- * Returns the flag to append to a suggested command, with a leading blank. `given` is the value of `--machine`.
- * Without it, the data of a user's machine, `owner`, gets a placeholder: no tool loads code that the data names.
+ * Returns the `--machine` flag for a suggested command, with a leading space. If the user gave no `flagValue` but the
+ * data belongs to a user's machine, the value is the placeholder FILE, because no tool loads code that the data names.
  */
-export function formatMachineArgument(given: string | undefined, owner?: string): string {
-  if (given !== undefined) return ` --machine ${quoteShellArg(given)}`;
-  return owner !== undefined && isUserMachine(owner) ? ' --machine FILE' : '';
+export function formatMachineArgument(flagValue: string | undefined, dataMachineName?: string): string {
+  if (flagValue !== undefined) return ` --machine ${quoteShellArg(flagValue)}`;
+  return dataMachineName !== undefined && isUserMachine(dataMachineName) ? ' --machine FILE' : '';
 }

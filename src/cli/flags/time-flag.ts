@@ -74,7 +74,7 @@ export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): str
 
 function parseAgeMs(text: string): number | undefined {
   if (text === 'now') return 0;
-  // A month has no fixed length, so an age in months is not an exact time.
+  // A month has no fixed length, so reject an age in months, such as `6mo`.
   return text.includes('mo') ? undefined : parseDurationMs(text.replace(/^-| ago$/, ''));
 }
 

@@ -19,7 +19,7 @@ export interface BarProgress {
 /** Describes the speed of the work, such as `500 MiB/s`. */
 export type DescribeRate = (perSecond: number, progress: BarProgress) => string;
 
-/** A progress bar on standard error, if that is a terminal. Clear it before printing; the next update draws it again. */
+/** Draws a bar on stderr if stderr is a terminal. Call `clear` before printing; the next update redraws the bar. */
 export class ProgressBar {
   readonly #label: string;
   readonly #describeRate: DescribeRate;

@@ -62,7 +62,7 @@ export function isInputPiped(): boolean {
 
 /**
  * Returns the start of standard input as text, without consuming it. Returns an empty string unless the input is an
- * unread file: the rest of a partly read file belongs to its reader, such as a `while read` loop.
+ * unread file: the rest of a partly read file is meant for another reader, such as a shell's `while read` loop.
  */
 export function peekAtInput(): string {
   try {

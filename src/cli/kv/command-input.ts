@@ -41,7 +41,7 @@ export class CommandValidator {
     return parsed.bytes;
   }
 
-  /** Asks the cluster once. Errors: `unreachable`. */
+  /** Returns the name of the cluster's state machine. Only the first call asks the cluster. Errors: `unreachable`. */
   getMachineName(): Promise<string> {
     this.#stateMachineName ??= this.#fetchStateMachineName();
     return this.#stateMachineName;
@@ -53,6 +53,7 @@ export class CommandValidator {
       const nodeResponses = await this.#client.statusAll();
       for (const report of nodeResponses) if (report.type === 'status') return report.status.machine;
       const rejection = findClientRejection(nodeResponses);
+      // Stop retrying if all nodes are down, or if most of them reject this client.
       if (rejection?.isFinal === true) throw rejection.error;
       const [firstReport] = nodeResponses;
       if (firstReport !== undefined && firstReport.type !== 'status' && performance.now() > deadlineMs)

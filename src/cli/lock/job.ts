@@ -8,14 +8,14 @@ const POLL_MS = 20;
 const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as const;
 
 /**
- * The command that `raft lock` runs and all its descendant processes, except those that opt out, as the nodes of a
- * local cluster do. Descendants are found by parent pid and by the job id, which they inherit in their environment. A
- * process group is not an option: Node creates one only together with a new session, in which `sudo` and `ssh` could
- * not prompt for a password.
+ * The command that `raft lock` runs, and all its descendant processes. Descendants are found by parent pid and by the
+ * job id, which they inherit in an environment variable. A process opts out if that variable is `NO_JOB`, as it is for
+ * the nodes of a local cluster. A process group is not an option: Node creates one only together with a new session, in
+ * which `sudo` and `ssh` could not prompt for a password.
  */
 export class Job {
   readonly #jobId: string;
-  /** The processes found so far. One without the job id cannot be found again after its parent has exited. */
+  /** Kept between scans, because a process without the job id cannot be found again after its parent has exited. */
   readonly #pids = new Set<number>();
 
   constructor(jobId: string) {

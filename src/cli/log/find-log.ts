@@ -102,7 +102,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
 
 async function detectWriterStatus(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
-  // A running node holds a lock file in its data directory. Most logs have none, so import its reader lazily.
+  // A running node holds a lock file in its data directory. Most logs have none, so the lock code is imported lazily.
   if (isCertainlyAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),

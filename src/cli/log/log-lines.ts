@@ -21,9 +21,9 @@ export function formatInspectHeading(): string {
 }
 
 /** Returns the width left for the command column. It has a minimum, because some terminals report a width of 0. */
-export function computeCommandWidth(width: number): number {
+export function computeCommandWidth(terminalWidth: number): number {
   const fixedColumnsWidth = sum(Object.values(COLUMN_WIDTHS).map((each) => each + 2));
-  return Math.max(PREVIEW_CHARACTERS_MAX, width - fixedColumnsWidth);
+  return Math.max(PREVIEW_CHARACTERS_MAX, terminalWidth - fixedColumnsWidth);
 }
 
 export function formatInspectRow(row: InspectRow): string {
@@ -111,6 +111,6 @@ function formatCells(getCell: (column: ColumnName) => string): string {
 /** Formats an entry's time in the local zone. `~` marks an estimate (`about`), and `>` a lower bound (`after`). */
 export function formatEntryTime(time: string, accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact'): string {
   const prefix = { exact: '', about: '~', after: '>' }[accuracy];
-  // Add 500 ms to round an estimate to the nearest second: it comes from a nearby entry, so it is no more precise.
+  // An estimate comes from a nearby entry, so round it to the nearest second. Formatting truncates, hence the 500 ms.
   return `${prefix}${formatLocalTime(Date.parse(time) + (accuracy === 'about' ? 500 : 0))}`;
 }

@@ -56,7 +56,7 @@ export function formatRepairedFile({ file, kept: backupPath, isRemoved }: Repair
 function formatAction({ type, segment, offset, from, to, why }: ActionReport): string {
   const position = `${segment} offset ${offset}`;
   switch (type) {
-    // `fill` copies entries from an intact log, and `cut` truncates the log.
+    // `fill` copies entries from an intact log, `drop` removes junk without losing an entry, `cut` truncates the log.
     case 'fill':
       return `  fill  ${position}: take ${from === to ? `index ${from}` : `index ${from} to ${to}`} from the other log (${why})`;
     case 'drop':

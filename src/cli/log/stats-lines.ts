@@ -28,9 +28,10 @@ interface Bar extends Tally {
   readonly note?: string;
 }
 
-/** `terminalWidth` is undefined without a terminal. */
+/** `terminalWidth` is undefined if the output is not a terminal. */
 export function renderLogStats(stats: LogStats, terminalWidth?: number): string {
   const { log, segments, entries, bytes, problems, first, last } = stats;
+  // `prefixClientBytesMissedMax` bounds how far a client's byte count within a key prefix may be too low.
   const areClientCountsExact = stats.prefixClientBytesMissedMax === 0;
   const files = segments === 1 ? 'one file' : `${segments} files`;
   const range = first === null || last === null ? '' : `, index ${first.index} to ${last.index}`;

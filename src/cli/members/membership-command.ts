@@ -63,6 +63,7 @@ export abstract class MembershipCommand extends BaseCommand {
       progressController.abort();
       await progressTask;
       liveArea.clear();
+      // Remove the signal callback that was set above.
       this.exitOnSignal();
     }
   };
@@ -75,7 +76,7 @@ export abstract class MembershipCommand extends BaseCommand {
 
   /**
    * Changes the members, or with `--dry-run` only checks the change, and prints the result. `plan` computes the new
-   * members; with `dependsOnCurrentMembers`, it is called again after a concurrent change.
+   * members. If `plan` builds on the current ones (`dependsOnCurrentMembers`), it reruns after a concurrent change.
    */
   protected async changeMembers(
     flags: InferredFlags<typeof membershipChangeFlags>,

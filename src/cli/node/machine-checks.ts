@@ -17,7 +17,7 @@ export async function loadClusterMachine(nameOrFile: string): Promise<ClusterMac
   return { machine: (await loadMachine(nameOrFile)).name, machineFile: nameOrFile };
 }
 
-/** Returns the cluster's machine from `nameOrFile`. Throws if that is missing, does not load, or is another machine. */
+/** Loads the machine `nameOrFile`. Throws if its file is missing or does not load, or the cluster runs another one. */
 export async function requireLoadableMachine(
   cluster: Cluster,
   nameOrFile = requireMachineArgument(cluster),

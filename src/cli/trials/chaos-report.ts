@@ -36,6 +36,7 @@ export function renderChaosSummary(report: ChaosReport): string {
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
+    // `commands` is set only if the cluster runs a defined machine.
     ...(commands === undefined
       ? [
           `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
@@ -49,7 +50,7 @@ export function renderChaosSummary(report: ChaosReport): string {
           'Queries were not sent. The commands of this test stay in the state.',
         ]),
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
-    // `keptKeys` is the prefix of those keys.
+    // `keptKeys` is the prefix of the test's keys, if they were left in the store.
     ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
   ].join('\n');
 }

@@ -35,6 +35,7 @@ function toClusterOverview({ cluster: { isLinkBlocked }, nodes, atMs, faults }: 
 /** Returns what a status request to a simulated node would yield at the simulated time `atMs`. */
 function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
+  // `pausedWork` queues a node's callbacks, and exists only while the node is paused.
   if (pausedWork !== undefined) return { url, response: { type: 'paused', reason: 'its process is paused' } };
   const status = getNodeStatus(node);
   if (status === undefined || server === undefined) {

@@ -124,8 +124,8 @@ export abstract class Coordinator implements Coordination {
   }
 
   /**
-   * Replaces the token of each lock that this client has lost with `INVALID_TOKEN`, so that the condition fails. In a
-   * recreated cluster, the old token may belong to another holder.
+   * Replaces the token of each lock that this client has lost with `INVALID_TOKEN`, so that the condition fails.
+   * Tokens are log indexes, so a recreated cluster may have given the old token to another holder.
    */
   async #invalidateLostTokens(
     conditions: Transaction['conditions'],
@@ -135,7 +135,7 @@ export abstract class Coordinator implements Coordination {
     if (!Array.isArray(conditions)) return conditions;
     return await Promise.all(
       conditions
-        .map(readConditionNumbers)
+        .map(parseConditionNumbers)
         .map(async (condition) =>
           condition?.lock !== undefined &&
           (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
@@ -179,7 +179,8 @@ export abstract class Coordinator implements Coordination {
   }
 }
 
-function readConditionNumbers<Given>(condition: Given): Given {
+/** Validates a condition's `index` or `token`, and converts it to a number if the caller passed a string. */
+function parseConditionNumbers<Given>(condition: Given): Given {
   const name = ['index', 'token'].find((each) => each in Object(condition));
   return name === undefined ? condition : { ...condition, [name]: readInteger(name, Object(condition)[name]) };
 }

@@ -7,9 +7,9 @@ export interface KvCallOptions {
   readonly timeoutMs?: number;
   /** For long polls: how long the node may delay its response, in milliseconds. */
   readonly delayMs?: number;
-  /** See `RequestCallOptions`. */
+  /** The name of the state machine that the request is for. If the cluster runs another, nothing is sent. */
   readonly machine?: string;
-  /** Whether the request starts a lease, which only the key-value store itself can renew and expire. */
+  /** Whether the request creates a lease. If so, the client first checks that an unnamed machine is the `kv` store. */
   readonly startsLease?: boolean;
 }
 

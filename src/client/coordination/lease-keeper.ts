@@ -17,12 +17,12 @@ const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 /** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
 
-/** The TTL counts from when a renewal was sent, so a retry extends the lease further than a late response does. */
+/** Kept short: the TTL counts from when a renewal was sent, so a retry gains more time than a late response. */
 const RENEW_TIMEOUT_MS = 2_000;
 
 /**
- * A leader on release 0.2.0 reports no `LeaseTimes` in a renewal, so each held lock needs an extra query to verify
- * its holder. A batch with more leases than this skips those queries, which would delay the renewals.
+ * A leader on release 0.2.0 omits the timestamps that identify a lease from its renewal response, so each held lock
+ * needs a query to verify its holder. A batch with more leases than this skips the queries, which would delay renewals.
  */
 const VERIFIED_BATCH_SIZE_MAX = 100;
 
@@ -265,8 +265,8 @@ export class LeaseKeeper {
 
 /** Whether the reported lock holder can be this lease. This check works even if the node does not report `beganMs`. */
 function canBeHolder(tracked: TrackedLease, { owner, lease, token }: LockHolder): boolean {
-  // The token equals the lease id only if the lock was acquired without waiting, and then the grant has set
-  // `tracked.holder`. If it has not, the holder is another lease with the same id.
+  // The fencing token equals the lease id only if the lock was acquired without waiting. If `tracked` had done that,
+  // its grant would have set `tracked.holder`. So if that field is unset, the holder is another lease with the same id.
   return owner === tracked.owner && (token !== lease || tracked.holder !== undefined);
 }
 

@@ -64,7 +64,7 @@ export class LockRequest {
       const holder = await this.#leaseKeeper.waitForLock(lease.id, waitMs, this.#cancelSignal);
       if (!lease.signal.aborted) return holder;
     }
-    // Release the lost lease, or it would block the queue until it expires.
+    // Release the lost lease, or it would block the queue until it expires. Throw if the cluster does not confirm.
     if (!(await lease.release())) throw lease.signal.reason;
     this.#lease = undefined;
     return undefined;

@@ -17,7 +17,7 @@ export interface BatchOutcome {
   readonly body: Uint8Array;
 }
 
-/** The status of a query that is left unanswered, so that its client sends it on its own. */
+/** Tells the client to resend a query outside a batch: its response did not fit, or it failed unexpectedly. */
 export const SEND_ALONE_STATUS = 0;
 
 type BatchRecord<Field extends string> = Readonly<Record<Field, number>> & { readonly body: Uint8Array };

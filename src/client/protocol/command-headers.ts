@@ -101,8 +101,8 @@ export function toCommandOutcomeError(nodeLabel: string, error: RaftError): Raft
 }
 
 /**
- * Returns the error to send to a command's client. If `apply` threw, that is the `machine-error`, not the
- * `outcome-unknown` that wraps it, which the client would retry in vain on every server.
+ * Returns the error to send to a command's client. If `apply` threw, this unwraps the `machine-error` from its
+ * `outcome-unknown`. Otherwise the client would retry the command in vain on every server.
  */
 export function unwrapMachineError(error: unknown): RaftError {
   const failure = toRaftError(error);

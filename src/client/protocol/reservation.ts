@@ -5,7 +5,7 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
-/** With `isShared`, an existing reservation of the same node does not prevent this one. Errors: `bad-request`. */
+/** Parses the request. `isShared` asks to reserve the node even if it is already reserved. Errors: `bad-request`. */
 export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const json = tryParseJsonBytes(body);
   const [idText, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));

@@ -28,7 +28,7 @@ export interface NodeStatus extends Json<ServiceStatus> {
   readonly pid: number;
   /** The name of the state machine. */
   readonly machine: string;
-  /** The commands that this node's version of a defined machine has. */
+  /** For a defined machine: the names of the commands that this node supports. Nodes can differ during an upgrade. */
   readonly commands?: readonly string[];
 }
 
@@ -67,7 +67,7 @@ export type WatchEvent =
       readonly more?: true;
     };
 
-/** Shows that the node is alive and has sent all changes through `index`. A failover resumes after that index. */
+/** Shows that the node is alive and has sent all changes through `index`. A client can resume after that index. */
 export interface WatchHeartbeatLine {
   readonly type: 'heartbeat';
   readonly index: number;

@@ -44,6 +44,7 @@ for your own state machine, only with --machine FILE.`;
     this.setSignalHandler((signal) =>
       stopController.signal.aborted || flags.once ? process.exit(getSignalExitCode(signal)) : stopController.abort(),
     );
+    // The backup must keep running even if standard output is closed or full.
     this.continueWithoutOutput();
     await runBackup(await findCluster(flags), {
       dir: args.backup,

@@ -16,6 +16,7 @@ import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
+/** How long to wait for a removed node to exit by itself. */
 const SELF_STOP_TIMEOUT_MS = 5_000;
 
 export class ClusterRemove extends MembershipCommand {

@@ -54,7 +54,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     this.printResult(status, () => renderClusterTable(status));
   }
 
-  /** Aborts at the first OS signal, and then exits the process within `INTERRUPT_GRACE_MS`. */
+  /** The first OS signal aborts the returned `AbortSignal`. The process then exits within `INTERRUPT_GRACE_MS`. */
   #createInterruptSignal(): AbortSignal {
     const interruptController = new AbortController();
     this.setSignalHandler((signal) => {

@@ -105,7 +105,7 @@ nodes keep running.`;
       await restoreAllNodes(preparedCluster, snapshot);
       this.#restoreDescription = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
-    // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
+    // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(preparedCluster);
     await clearLinkFaults(cluster);
     const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised');
@@ -180,6 +180,7 @@ nodes keep running.`;
   /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
+      // `node` may predate its first start, and only an established node can be reported as removed.
       const establishedNode = { ...node, established: true };
       const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
       if (row?.removed === true) return this.note(`${node.name} was removed from the cluster, and has stopped.`);
@@ -197,9 +198,9 @@ async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snap
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
   if (id === leader.id) return 'leader';
-  const memberKind = leader.members.find((member) => member.id === id)?.part;
-  if (memberKind === undefined) return 'removed';
-  return memberKind === 'learner' ? 'learner' : 'follower';
+  const votingRights = leader.members.find((member) => member.id === id)?.part;
+  if (votingRights === undefined) return 'removed';
+  return votingRights === 'learner' ? 'learner' : 'follower';
 }
 
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {

@@ -112,6 +112,7 @@ common. The command is read-only and works while nodes are writing.`;
         if (done === true) return value;
         if (masker === undefined) continue;
         bar.clear();
+        // `unknown` is the deprecated JSON key for `unreadable`: the logs that are damaged here or start later.
         await this.writeResult({ ...value, unknown: value.unreadable }, () => renderDiffEntry(value));
       }
     });

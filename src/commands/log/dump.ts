@@ -27,6 +27,7 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
+    // `writer` tells whether a running node is writing to the log.
     const { location, writer } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();

@@ -51,12 +51,13 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw createUsageError('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
     throwIfForeignLog(location, machine);
-    // Refuses a wrong machine now, and not only when the user opens the state.
+    // Starting a replay throws if the machine does not match the log. Fail now, not when the user opens the state view.
     if (machine !== undefined) await startReplay(location, { machine });
     if (isFullScreen) {
       const selectionLabel = describeSelection(flags);
@@ -77,7 +78,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     this.note(describeNoMatch(flags, matchCount));
   }
 
-  /** Maximum length of an entry's preview. Undefined selects the default, since `raft log dump` has the full JSON. */
+  /** Maximum length of a preview. `--json` keeps the default (undefined), since `raft log dump` prints full entries. */
   get #previewLengthMax(): number | undefined {
     if (this.jsonEnabled()) return undefined;
     return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;

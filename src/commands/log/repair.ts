@@ -179,10 +179,10 @@ async function throwIfSameLog({ location }: ResolvedLog, donorLog: ResolvedLog):
   if (path === donorPath) throw createUsageError('--from must be the log of another node.');
 }
 
-function throwIfInUse({ location, writer }: ResolvedLog): void {
-  if (writer === 'none') return;
+function throwIfInUse({ location, writer: writerStatus }: ResolvedLog): void {
+  if (writerStatus === 'none') return;
   const nodeName = basename(getDataDirectory(location) ?? 'NODE');
-  const subject = writer === 'running' ? 'A node is using' : 'A node may be using';
+  const subject = writerStatus === 'running' ? 'A node is using' : 'A node may be using';
   throw new RaftError('already-running', `${subject} ${location.path}. Nothing was changed.`, {
     suggestions: [
       `Stop the node first: raft cluster stop ${quoteShellArg(nodeName)}`,

@@ -72,15 +72,15 @@ command is read-only and works while a node is writing.`;
       flags.at === undefined && existsSync(args.log) ? await readStateFileKeys(args.log, isWanted) : undefined;
     const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
       readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue: isWanted });
-    const { index, term, items, committed } =
+    const { index, term, items, commitIndex } =
       stateFileKeys === undefined
         ? await this.#replay(args.log, flags, replayKeys)
-        : { ...stateFileKeys, committed: stateFileKeys.index };
+        : { ...stateFileKeys, commitIndex: stateFileKeys.index };
     const allItems = [...items];
     const selectedItems = allItems.filter(({ key }) => isWanted(key));
     const masker = this.createMasker(flags);
     if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
-    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: committed };
+    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
     this.printResult(headingJson, () => formatStateHeading(index, term, allItems.length, prefix, selectedItems.length));
     for (const item of selectedItems) {
       const value = masker.maskValue(item);
@@ -94,13 +94,13 @@ command is read-only and works while a node is writing.`;
       throw createUsageError('--prefix and --value are only for the key-value store.', ['Use --json and jq.']);
     if (existsSync(log) && (await readStateFileKeys(log, () => false)) !== undefined)
       throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
-    const { index, term, content, committed } = await this.#replay(log, flags, (location, options) => {
+    const { index, term, content, commitIndex } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
       return readMachineState(location, { ...options, at: flags.at, machine });
     });
     const intro = index === 0n ? 'before the first entry' : `after index ${index} (term ${term})`;
     this.printResult(
-      { type: 'state', index, term, machine: machine.name, committedThrough: committed, ...content },
+      { type: 'state', index, term, machine: machine.name, committedThrough: commitIndex, ...content },
       () => [`The state of ${describeMachine(machine.name)} ${intro}:`, ...renderMachineState(content)].join('\n'),
     );
   }
@@ -119,7 +119,7 @@ command is read-only and works while a node is writing.`;
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
-    return { ...state, committed: commitIndex };
+    return { ...state, commitIndex };
   }
 
   async #writeValue(key: string, item: KeyStateItem | undefined, masker: SecretMasker): Promise<void> {

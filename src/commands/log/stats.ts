@@ -53,6 +53,7 @@ writing.`;
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
+    // `writer` tells whether a running node is writing to the log.
     const { location, writer } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const masker = this.createMasker(flags);

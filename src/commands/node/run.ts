@@ -175,7 +175,7 @@ if the configuration is inconsistent.`;
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };
-    // With these flags the node can start without its saved settings, so damage to that file is tolerated.
+    // With these flags the node can start without its saved settings, so an unreadable settings file is tolerated.
     const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
     const savedSettings = await readStartupSettings(dataDir).catch((error) => {
       if (!hasRequiredFlags) throw error;

@@ -80,7 +80,8 @@ refused.`;
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
     if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
-    // Different ids mean that an interrupted attempt has already stored a new id, which the other nodes expect.
+    // If the ids differ, an interrupted recovery has already written a new cluster id to `cluster.json`. Reuse that
+    // id, because the other nodes expect it.
     const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
     const clusterId = isRetry ? localCluster.clusterId : randomUUID();
     const survivorUrl = getSurvivorUrl(bestSurvivor);
@@ -148,12 +149,12 @@ function getSurvivorUrl({ identity, configuration }: Survivor): string {
 }
 
 function suggestNextSteps(
-  { directory: dataDir, identity: { id }, machine: owner }: Survivor,
+  { directory: dataDir, identity: { id }, machine: machineName }: Survivor,
   url: string,
   hasSettings: boolean,
-  machine: string | undefined,
+  machineFlag: string | undefined,
 ): readonly string[] {
-  const machineArgument = formatMachineArgument(machine, owner);
+  const machineArgument = formatMachineArgument(machineFlag, machineName);
   const startCommand = hasSettings
     ? `raft node run --data-dir ${quoteShellArg(dataDir)}`
     : suggestStartCommand({ id, url, dataDir });

@@ -33,7 +33,7 @@ export class FilteredLog implements RowLookup {
   #scannedTo: number;
   /** The end of the range that the latest scan has read. It can exceed `#scannedTo` until `applyScan` is called. */
   #pendingScannedTo: number;
-  /** The number of log truncations that removed scanned rows. */
+  /** How often the full log has dropped rows that were already scanned. Each time invalidates a running scan. */
   #truncationCount = 0;
   readonly #damagedPositions = new Set<number>();
   readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
@@ -140,7 +140,7 @@ export class FilteredLog implements RowLookup {
     return this.rowCount - this.#damagedPositions.size;
   }
 
-  /** The number of entries in the full log. */
+  /** The number of entries in the full log, matching or not. */
   get readCount(): number {
     return this.#fullLog.entryCount;
   }

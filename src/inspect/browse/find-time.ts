@@ -41,7 +41,7 @@ export async function findRowByTime(
   signal: AbortSignal,
 ): Promise<TimeMatch | undefined> {
   const estimatedTimes = await createLogSource(location).estimateTimes();
-  // There are no estimates if the entries carry their own timestamps, so search those.
+  // Only logs without entry timestamps have estimates. These rest on "hints": the few times that such a log reveals.
   if (estimatedTimes === undefined) {
     const probeEnd = Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX);
     const selectedTime = await findFirstTimestampedRow(log, fromRow, probeEnd, signal);

@@ -50,8 +50,9 @@ interface ScanCheckpoint {
   /** The end offset of the last valid entry; 0 if the segment has none. */
   readonly endOffset: number;
   readonly rowCount: number;
+  /** The number of entries that the selection has filtered out. */
   readonly skippedCount: number;
-  /** The index that the next entry must have, and the term of the last one. */
+  /** The index that the next entry must have (`firstIndex`), and the term of the last valid entry. */
   readonly continuity: Continuity;
   /** The start offset of the last valid entry; undefined if the segment has none. */
   readonly lastEntryOffset: number | undefined;
@@ -113,7 +114,7 @@ export class LogIndexer implements Indexer {
   ): Promise<boolean> {
     const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // The log must reach the stored commit index. If that is unreadable, only `raft log verify` has to report it.
+    // The log must reach the commit hint. Ignore an unreadable hint here, because `raft log verify` reports it.
     const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);

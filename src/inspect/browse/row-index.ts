@@ -1,5 +1,6 @@
 // The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0. A
-// native log was written by this project, a foreign one by etcd, Consul, Nomad or Vault.
+// native log was written by this project, a foreign one by etcd, Consul, Nomad or Vault. The "selection" is the user's
+// filter flags: an entry that they exclude is skipped, and gets no row.
 
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
@@ -93,7 +94,7 @@ export class RowIndex {
     return this.entryCount + this.#skippedCount;
   }
 
-  /** The number of entries that the selection (the user's filter flags) skipped. */
+  /** The number of entries that the selection skipped. */
   get skippedCount(): number {
     return this.#skippedCount;
   }

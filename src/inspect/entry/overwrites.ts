@@ -6,8 +6,8 @@ import { findPartitionPoint } from '../browse/columns.ts';
  */
 export class OverwriteTracker {
   /**
-   * The entries whose index is not higher than that of the preceding entry. Sorted by both position and index,
-   * because each rewind removes the earlier ones with the same or a higher index.
+   * A rewind is an entry whose index is not higher than that of the preceding entry. This list is sorted by both
+   * position and index, because adding a rewind drops the earlier rewinds with the same or a higher index.
    */
   readonly #rewinds: { readonly position: number; readonly index: bigint }[] = [];
   #lastIndex = 0n;

@@ -111,7 +111,7 @@ export class Selection {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
-    // `--where` is evaluated once for each key that the entry changes. All sets have the same kind and payload.
+    // `--where` is evaluated once for each key that the entry changes. The kind and payload are the same for all.
     const [firstSet, ...otherSets] = WhereVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstSet === undefined) return false;
     if (this.#kinds?.includes(firstSet.kind) === false) return false;
@@ -131,7 +131,7 @@ export class Selection {
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // An entry can inherit its time from an earlier segment. In etcd's log, a new leader repeats indexes.
+    // Skip nothing if an entry may inherit its time from an earlier segment, or if indexes can repeat, as in etcd.
     if (this.hasTimeRange || format?.canIndexesRepeat === true) return location;
     const { segments } = location;
     const firstNeededSegment = segments.findLastIndex(

@@ -30,7 +30,7 @@ type DropAction = { readonly type: 'drop'; readonly length: number };
 /** Truncates the log. `from` is the first index that is removed, if known. */
 type CutAction = { readonly type: 'cut'; readonly from: bigint | undefined };
 
-/** Bytes of the damaged log, starting at index `from` (`own`), or the donor's entries `from` to `to`, inclusive. */
+/** `own`: bytes kept from the damaged log, whose first entry is `from`. `donor`: entries `from` to `to`, inclusive. */
 export type LogPiece =
   | {
       readonly type: 'own';
@@ -209,7 +209,7 @@ class RepairPlanner {
   }
 }
 
-/** Returns the highest index that a hole can have contained, if necessary from how many entries fit into it. */
+/** Returns the highest index that a hole may have held. If its end is unknown, assumes entries of minimal size. */
 function computeLostIndexMax(
   { firstIndex, lastIndex, damagedBytes, highestValidFrameIndex }: Hole,
   fallbackFirstIndex: bigint,

@@ -70,6 +70,7 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
 
 /** Lists the log's segments again, because a repair may have removed some. */
 export async function locateRepairedLog(location: LogLocation): Promise<LogLocation> {
+  // A single file needs no new listing. `firstIndex` is undefined if the file is not named like a segment.
   if (location.segments[0].firstIndex === undefined || location.kind === 'file') return location;
   const [first, ...rest] = await listSegments(dirname(location.segments[0].path));
   return first === undefined ? location : { ...location, segments: [first, ...rest] };

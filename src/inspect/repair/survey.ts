@@ -111,7 +111,8 @@ class Surveyor {
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
     this.#hasFatalDamage ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // A problem of length 0 concerns the order of frames, which `addEntry` checks, except after the last entry.
+    // A problem of length 0 concerns the order of frames, which `addEntry` checks. Keep only a gap directly after the
+    // last valid entry: if no entry follows, `addEntry` cannot notice it.
     const isMissingAtEnd = kind === 'index-gap' && index === this.#nextExpectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
     // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.
@@ -170,7 +171,7 @@ class Surveyor {
     const damage = this.#pendingDamage;
     this.#pendingDamage = undefined;
     if (expectedIndex === index || (expectedIndex === undefined && damage === undefined)) {
-      // After repeated frames the scan reports a gap that does not exist.
+      // No index is missing, so ignore an `index-gap`: the scan reports a false one after repeated frames.
       if (damage === undefined || (damage.kind === 'index-gap' && damage.damagedBytes === 0)) return;
       const { segment, offset, damagedBytes: length } = damage;
       this.#addPart({ type: 'junk', segment, offset, length, duplicateIndex: undefined });

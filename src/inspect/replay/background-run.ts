@@ -12,7 +12,7 @@ export function isPermanentLogError({ code }: RaftError): boolean {
 
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
 export interface RunHandlers<Step> {
-  /** Called before each step, so the result may change during the run. */
+  /** Called before each step. The run pauses when this returns false. */
   needsMoreSteps(): boolean;
   onStep(step: IteratorResult<Step, void>): void;
   onProgress(): void;

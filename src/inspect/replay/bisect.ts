@@ -135,15 +135,15 @@ export async function bisectMachineLog(
   let lastIndex = replay.startIndex;
   const gaps = lastIndex === 0n ? [] : [`A snapshot has replaced the log up to index ${lastIndex}.`];
   const heldBefore = evaluate({ index: lastIndex, term: 0n, kind: '', op: '', text: '' });
-  let wasAlwaysTrue = heldBefore;
+  let wasTrue = heldBefore;
   for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
     const isTrue = evaluate(new WhereVariables(frame));
-    if (isTrue && !wasAlwaysTrue)
-      return { type: 'found', row: toInspectRow(segmentItem), changes: [], keys: null, gaps };
-    wasAlwaysTrue = isTrue;
+    if (isTrue && !wasTrue) return { type: 'found', row: toInspectRow(segmentItem), changes: [], keys: null, gaps };
+    wasTrue = isTrue;
     lastIndex = frame.index;
   }
-  return { type: 'none', lastIndex, wasAlwaysTrue, heldBefore, gaps };
+  // The condition never turned from false to true, so if it is true now, it always was.
+  return { type: 'none', lastIndex, wasAlwaysTrue: wasTrue, heldBefore, gaps };
 }
 
 function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {
@@ -175,14 +175,15 @@ function toBisectChanges(
 }
 
 /**
- * Presents the state of a defined machine to CEL, whose integers are bigints: otherwise `1 in state.jobs` would be
- * false for the key 1. The view is lazy, because copying the state after each entry would take quadratic time.
+ * Returns a view of a defined machine's state in which integers are bigints, as in CEL, the language of conditions.
+ * Otherwise `1 in state.jobs` would be false for the key 1. The view is lazy, because copying the state after each
+ * entry would take quadratic time.
  */
 function toStateView(value: unknown): unknown {
   if (Number.isSafeInteger(value)) return BigInt(Number(value));
   if (!isObjectOrArray(value) || value instanceof Date || value instanceof Uint8Array) return value;
   if (value instanceof Map || value instanceof Set) return toCollectionView(value);
-  // A proxy may not change the values of a frozen object.
+  // Copy a frozen object: JavaScript forbids a proxy to return other values than its frozen target has.
   const target = !Object.isFrozen(value) ? value : Array.isArray(value) ? [...value] : { ...value };
   return new Proxy(target, {
     get: (_, key) => (key === 'length' && Array.isArray(value) ? value.length : toStateView(Reflect.get(value, key))),

@@ -127,7 +127,7 @@ export class ChangeWindow<Item> {
     return change !== undefined && this.#lastIndex !== undefined && change.index > this.#lastIndex;
   }
 
-  /** Evicts the oldest change, but keeps it as its key's last one before the window. False if only one is left. */
+  /** Makes the oldest change its key's last change before the window. Returns false if the window has no other. */
   #dropOldestChange(): boolean {
     const link = this.#windowChanges[this.#droppedCount];
     if (link === undefined || this.#droppedCount === this.#windowChanges.length - 1) return false;

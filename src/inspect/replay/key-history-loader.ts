@@ -32,14 +32,14 @@ export type KeyHistoryResult =
   | { readonly type: 'reading' }
   | { readonly type: 'refused'; readonly reason: string };
 
-/** From a larger snapshot or database, only the queried key is loaded. */
+/** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface KeyHistoryLoaderOptions {
   /** Whether a node is writing to the log. Default: `none`. */
   readonly writer?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
-  /** The memory limit for the changes on each side of the entry. `ChangeWindow` supplies the default. */
+  /** The memory limit for the changes before the queried entry, and for those after it. Default: see `ChangeWindow`. */
   readonly sideBytesMax?: number | undefined;
   /** Called when the result of the latest query may have changed. */
   readonly onUpdate: () => void;
@@ -78,7 +78,7 @@ export class KeyHistoryLoader {
     this.#lastQueriedIndex = target.index;
     this.#pendingQuery = target;
     let pass = this.#pass;
-    if (pass?.canAnswer(target) !== true || (isNewIndex && pass.shouldRepeat(target, lastLogIndex))) {
+    if (pass?.canAnswer(target) !== true || (isNewIndex && pass.needsReread(target, lastLogIndex))) {
       pass?.backgroundRun.close();
       const onlyKey = this.#hasTooManyKeys ? target.key : undefined;
       pass = new LogPass(this.#source, this.#options, { targetIndex: target.index, onlyKey, lastLogIndex });
@@ -118,7 +118,7 @@ export class KeyHistoryLoader {
     this.#cachedQuery = undefined;
   }
 
-  /** Reads on until the latest query is answered and the window around its entry is full. */
+  /** Reads on until the latest query is answered and the changes after its entry have reached their memory limit. */
   #resumePass(pass: LogPass): void {
     void pass.backgroundRun.resume({
       needsMoreSteps: () =>
@@ -159,7 +159,7 @@ class LogPass {
   readonly #source: ReplaySource;
   readonly #options: KeyHistoryLoaderOptions;
   readonly #window: ChangeWindow<unknown>;
-  readonly #lastIndexAtStart: bigint;
+  readonly #lastLogIndexAtStart: bigint;
   #recorder: ChangeRecorder | undefined;
   #indexesAfterGaps: readonly bigint[] = [];
 
@@ -172,7 +172,7 @@ class LogPass {
     this.#options = options;
     this.#window = new ChangeWindow(start.targetIndex, options.sideBytesMax);
     this.onlyKey = start.onlyKey;
-    this.#lastIndexAtStart = start.lastLogIndex;
+    this.#lastLogIndexAtStart = start.lastLogIndex;
   }
 
   /** Whether this pass has the result for `target`, or will reach it. */
@@ -181,10 +181,10 @@ class LogPass {
   }
 
   /** Whether this pass has ended with a transient error, or appended entries may change its result. */
-  shouldRepeat(target: KeyAtEntry, lastLogIndex: bigint): boolean {
+  needsReread(target: KeyAtEntry, lastLogIndex: bigint): boolean {
     if (!this.hasEnded) return false;
     if (this.failure !== undefined && !isPermanentLogError(this.failure)) return true;
-    if (lastLogIndex <= this.#lastIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
+    if (lastLogIndex <= this.#lastLogIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
     const result = this.computeResult(target);
     // Appended entries matter only if the key's next change has not been found yet.
     return result.type !== 'story' || result.next === undefined;
@@ -221,7 +221,7 @@ class LogPass {
     this.#recorder = recorder;
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
-      // A replay of one key still reports the rejected writes of other keys.
+      // A replay of one key also reports rejected writes of other keys. Drop those, but keep changes of key ranges.
       add: (change) => {
         if (change.coversKey !== undefined || (key ?? change.key) === change.key) this.#window.add(change);
       },

@@ -35,7 +35,8 @@ export class LockChangeTracker {
   }
 
   /**
-   * Call this after applying each entry. `getCommandLease` is lazy, so a command is decoded only if a lease changed.
+   * Call this after applying each entry. `getCommandLease` returns the lease id in the entry's command, if any. It is
+   * a callback, so that a command is decoded only if a lease changed.
    */
   detectChange(index: number, getCommandLease: () => number | undefined): LockChange | undefined {
     const table = this.#leaseTable;

@@ -112,7 +112,7 @@ export interface RecorderOptions {
   readonly decodesValues?: boolean;
 }
 
-/** Converts replayed entries in two steps: `record` stores internal `Item`s, `toKeyChange` formats one for output. */
+/** Builds the history of keys: `record` stores each change as an opaque `Item`, and `toKeyChange` formats an item. */
 export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = EntryEffect> {
   /** Whether later entries can alter an earlier change: its time, its revision, or whether it is masked. */
   readonly mayReviseEarlierChanges: boolean;

@@ -1,4 +1,4 @@
-/** Adapts `Replay`, which rebuilds the key-value state of a native log (one that this project wrote), to `LogReplay`. */
+// Implements `LogReplay` for a native log, on top of `Replay`, which rebuilds the key-value state.
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
@@ -14,7 +14,7 @@ import { startBoundedReplay } from './replay-to-time.ts';
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
 const BATCH_ENTRIES_MAX = 256;
 
-/** Starts a replay of a native log. The replay fails at any gap. Errors: see `startReplay` and `startReplayToTime`. */
+/** Starts a replay, which fails if entries are missing. Errors: see `startReplay` and `startReplayToTime`. */
 export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
@@ -32,16 +32,16 @@ export async function openNativeReplay(
   };
 }
 
-/** Groups steps into batches. If `steps` throws, the pending batch is yielded first. */
+/** Groups steps into batches of limited size and duration. If `steps` throws, the pending batch is yielded first. */
 async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<readonly ReplayStep[], void> {
-  const slice = new TimeSlice();
+  const timeSlice = new TimeSlice();
   let batch: ReplayStep[] = [];
   try {
     for await (const step of steps) {
-      if (batch.push(step) < BATCH_ENTRIES_MAX && !slice.isExpired) continue;
+      if (batch.push(step) < BATCH_ENTRIES_MAX && !timeSlice.isExpired) continue;
       yield batch;
       batch = [];
-      slice.restart();
+      timeSlice.restart();
     }
   } catch (error) {
     yield batch;
@@ -71,6 +71,7 @@ function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockC
 }
 
 function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
+  // `op` is the name of the operation, as a `--where` condition sees it.
   const { op, payload } = new WhereVariables(entry);
   const timeMs = getPayloadTimeMs(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);

@@ -13,7 +13,7 @@ export interface BoundedReplay {
   readonly note: string | undefined;
 }
 
-/** Starts a replay that stops at an index, at a time, or without `at` at the end of the log. */
+/** Starts a replay that stops at the index or time `at`. By default, it runs to the end of the log. */
 export async function startBoundedReplay(
   location: LogLocation,
   { at, ...options }: Omit<ReplayOptions & ReplayStartOptions, 'at'> & { readonly at?: bigint | Date | undefined },
@@ -24,8 +24,8 @@ export async function startBoundedReplay(
 
 /**
  * Starts a replay that stops just before the first entry that is later than `time`. Errors: `usage` if no entry has a
- * timestamp, or if the clock went backwards so that several entries qualify; `unsupported` if a snapshot has replaced
- * that part of the log.
+ * timestamp, or if the clock went backwards and passed `time` more than once; `unsupported` if a snapshot has replaced
+ * the entries at that time.
  */
 export async function startReplayToTime(
   location: LogLocation,

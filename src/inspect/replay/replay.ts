@@ -68,7 +68,7 @@ export class Replay {
 
   /**
    * With `key`, only that key and lock are reported. All keys are still kept, since a transaction can depend on any.
-   * With `machine`, that one is replayed instead of the key-value store, and there are no keys.
+   * If `machine` is given, the entries are applied to it instead of the key-value store, and no keys are reported.
    */
   constructor(snapshot?: Snapshot, key?: string, machine?: BuiltInMachine) {
     this.#machine = machine ?? this.#kv;
@@ -127,6 +127,7 @@ export class Replay {
     const level = getEntryFeatureLevel(payload, this.#featureLevel);
     switch (payload.kind) {
       case 'noop':
+        // Data format 1 has other session rules. The format can change only with a new leader, and so at a no-op.
         this.#sessionMachine.switchSessionRules(index, level);
         return NO_EFFECT;
       case 'level':
@@ -192,8 +193,8 @@ export interface ReplayStep {
 }
 
 /**
- * Starts empty if the log begins at index 1, or else from the oldest snapshot that the log continues and that is not
- * past index `at`. Throws `unsupported` if there is no such snapshot, or `configuration` for another machine's log.
+ * Starts empty if the log begins at index 1. Otherwise starts from the oldest snapshot up to index `at` that leaves no
+ * gap before the log. Throws `unsupported` if there is no such snapshot, or `configuration` for another machine's log.
  */
 export async function startReplay(
   location: LogLocation,

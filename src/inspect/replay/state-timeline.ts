@@ -96,7 +96,7 @@ export class StateTimeline {
       ({ oldestRestorableIndex }) => index < oldestRestorableIndex,
     );
     const isOtherMachine = this.#options.machine !== undefined;
-    if (isTooOldToUndo || shouldRetry(this.#run, index) || (isOtherMachine && hasPassed(this.#run, index)))
+    if (isTooOldToUndo || shouldRetry(this.#run, index) || (isOtherMachine && isStateBeyond(this.#run, index)))
       this.#restart();
     const { keyState, lockState, replay, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
     if (index > appliedIndex) {
@@ -148,7 +148,7 @@ export class StateTimeline {
       replay.startIndex,
       new Map(replay.heldLocks.map(formatLockChange).map(({ key, after }) => [key, after ?? ''])),
     );
-    // The requested entry may be the last one in the snapshot.
+    // Yield an empty step, so that the replay can pause here if the snapshot already ends with the requested entry.
     yield undefined;
     yield* replayItems(tailUntilTruncated(this.#location, signal), location, replay);
   }
@@ -188,14 +188,14 @@ function hasConflictingEntry({ terms, startIndex, appliedIndex }: ReplayRun, ind
   return index > startIndex && index <= appliedIndex && terms.findValue(Number(index)) !== term;
 }
 
-/** Whether to restart a failed replay: after a transient error, once another unreached entry is requested. */
+/** Whether to restart a failed replay: its error was transient, and a different, unapplied entry is now requested. */
 function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boolean {
   if (failure === undefined || index <= appliedIndex || index === failure.targetIndex) return false;
   return !isPermanentLogError(failure.error);
 }
 
-/** Whether the live state is later than `index`. A failed command may have changed a part of it. */
-function hasPassed({ appliedIndex, failure }: ReplayRun, index: bigint): boolean {
+/** Whether the machine may hold changes from after `index`. A command that failed may have been partly applied. */
+function isStateBeyond({ appliedIndex, failure }: ReplayRun, index: bigint): boolean {
   return index < appliedIndex || (index === appliedIndex && failure !== undefined);
 }
 

@@ -41,12 +41,12 @@ export class TimeSearch {
   }
 
   /** Returns the index at `timeMs`; undefined if it is among missing entries. Throws `usage` if there are several. */
-  findIndex(indexFlag: string): bigint | undefined {
+  findIndex(suggestedIndexFlag: string): bigint | undefined {
     if (this.#candidateIndexes.length <= 1) return this.#candidateIndexes[0];
     throw new RaftError(
       'usage',
       `The clock went back, so the log was at this time more than once: after index ${this.#candidateIndexes.join(', ')}.`,
-      { suggestions: [`Choose one of them: ${indexFlag} INDEX`] },
+      { suggestions: [`Choose one of them: ${suggestedIndexFlag} INDEX`] },
     );
   }
 }

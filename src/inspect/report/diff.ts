@@ -30,7 +30,7 @@ export interface DiffEntry {
   readonly ended: readonly string[];
   /** Logs that are damaged at this index, or start after it. */
   readonly unreadable: readonly string[];
-  /** Whether the versions share a term, or several are committed. Then a log is damaged or from another cluster. */
+  /** Whether two versions have the same term or are both committed, which means a damaged log or another cluster. */
   readonly isConflict: boolean;
 }
 
@@ -111,7 +111,7 @@ export function isNothingCompared({ logs, divergeAt, agreeThrough }: DiffSummary
 
 interface EntryVersion {
   readonly frame: LogEntry;
-  /** Each server writes its own bootstrap entries, so two of the same term count as equal whatever they contain. */
+  /** Each server writes its own bootstrap entries, so their content is not compared, only their term. */
   readonly isBootstrapEntry: boolean;
   /** The cursors of the logs that have this version. */
   readonly cursors: LogCursor[];

@@ -14,7 +14,7 @@ export interface ExportCounters {
   entries: number;
   /** The number of damaged regions that were skipped. */
   problems: number;
-  /** Entries such as no-ops, which peterbourgon/raft would apply as commands. Only its export counts them. */
+  /** Entries such as no-ops, which peterbourgon/raft would apply as commands. Counted by `exportPeterbourgonLog`. */
   nonCommands: number;
 }
 
@@ -59,8 +59,8 @@ export async function* exportAsText(
 }
 
 /**
- * Yields the entries 1 to `throughIndex` as a log file of the Go library peterbourgon/raft, which treats every entry
- * as committed: export only committed ones. Throws `damaged` if an entry is damaged or missing.
+ * Yields the entries 1 to `throughIndex` as a log file of the Go library peterbourgon/raft. That library treats every
+ * entry as committed, so `throughIndex` must be committed. Throws `damaged` if an entry is damaged or missing.
  */
 export async function* exportPeterbourgonLog(
   location: LogLocation,

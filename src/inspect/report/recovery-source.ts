@@ -106,10 +106,10 @@ function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: nu
 
 /** Runs the checks of `raft log verify` and returns only the overall result. */
 export async function verifyNamedLog(
-  { location, writer }: NamedLog,
+  { location, writer: writerStatus }: NamedLog,
   onProgress: OnProgress = () => {},
 ): Promise<VerifyOutcome> {
-  const reports = createLogSource(location).verify({ writer, onProgress });
+  const reports = createLogSource(location).verify({ writer: writerStatus, onProgress });
   for (;;) {
     const { done, value } = await reports.next();
     if (done === true) return value;
@@ -123,7 +123,7 @@ function isBetterCandidate(one: Candidate, other: Candidate, { discardsUncommitt
     : one.hasNewestEntry;
 }
 
-/** This project's own logs defer to `raft recover plan`, which also compares the nodes' votes and snapshots. */
+/** For native logs, suggests `raft recover plan`, which also compares the nodes' votes and snapshots. */
 function createNativeRecovery(logs: readonly NamedLog[]): QuorumLossRecovery | undefined {
   if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');

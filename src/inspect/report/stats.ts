@@ -177,6 +177,7 @@ class StatsCollector {
     for (const { op, key, group, valueBytes, isRead } of changes) {
       if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk);
       if (key === '') continue;
+      // `group` is the key's conventional prefix, such as `/registry/pods/`. The user's options override it.
       const prefix = hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
       addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk);
       if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);

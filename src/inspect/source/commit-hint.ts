@@ -55,14 +55,14 @@ export function escalateTornTail(problem: Problem, commitHint: bigint): Problem 
   return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 
-/** Reports a log that ends before the commit hint without a torn tail. `firstIndex` is that of the last segment. */
+/** Reports a log that ends before the commit hint. If it ends in a torn tail, `escalateTornTail` reports it instead. */
 export function findMissingCommittedEntries(
   result: ScanResult,
-  firstIndex: bigint | undefined,
+  lastSegmentFirstIndex: bigint | undefined,
   commitHint: bigint,
 ): Problem | undefined {
   // `lastKept` is the last valid entry, and `keptBytes` its end offset.
-  const lastIndex = result.lastKept?.index ?? (firstIndex ?? 1n) - 1n;
+  const lastIndex = result.lastKept?.index ?? (lastSegmentFirstIndex ?? 1n) - 1n;
   if (lastIndex >= commitHint || result.tornTail !== undefined) return undefined;
   return {
     kind: 'index-gap',

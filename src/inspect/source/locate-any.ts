@@ -28,6 +28,7 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
   });
 }
 
+/** Throws if `path` is a foreign server's data directory, judging by its other files. Call it only if it has no log. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   if (missingLogCase === undefined) return;

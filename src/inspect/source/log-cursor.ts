@@ -61,7 +61,7 @@ export class LogCursor {
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
-  /** Whether the whole log has been read, and it does not end in damage that may hide more entries. */
+  /** Whether the cursor has read the log's final segment, and no damage at its end may hide more entries. */
   get hasReachedCleanEnd(): boolean {
     return this.current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }

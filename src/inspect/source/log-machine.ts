@@ -1,4 +1,4 @@
-// Finds out which state machine wrote a log, without any code of that machine.
+// Finds out which state machine wrote a log, without loading that machine's code.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,11 +20,11 @@ import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import { readLog } from './read-log.ts';
 
-/** Throws `configuration` unless the machine `name` can replay the log, which continues `snapshot` if there is one. */
+/** Throws `configuration` unless the machine `name` can replay the log. `snapshot` is where the replay starts. */
 export async function requireLogMachine(location: LogLocation, name = 'kv', snapshot?: Snapshot): Promise<void> {
   const owner = (await readSavedMachine(location)) ?? (await findMachineInData(location, snapshot));
   if (owner === undefined || canMachinesMix(owner, name)) return;
-  // Replayed as the key-value store, the log of `echo` has the keys that its commands would write.
+  // The key-value store may replay a log of `echo`. The result shows the keys that the commands would have written.
   if (name === 'kv' && !isUserMachine(owner)) return;
   const problem = `${location.path} is a log of ${describeMachine(owner)}`;
   if (name === 'kv')
@@ -36,7 +36,7 @@ export async function requireLogMachine(location: LogLocation, name = 'kv', snap
   ]);
 }
 
-/** Reads the name in the settings of the node's last start; undefined if they are missing or damaged. */
+/** Reads the machine's name from the settings of the node's last start; undefined if they are missing or damaged. */
 async function readSavedMachine(location: LogLocation): Promise<string | undefined> {
   const directory = getDataDirectory(location);
   if (directory === undefined) return undefined;
@@ -45,12 +45,12 @@ async function readSavedMachine(location: LogLocation): Promise<string | undefin
   return checksum === computeJsonChecksum(settings) ? settings.machine : undefined;
 }
 
-/** Returns undefined if there is no command yet. */
+/** Identifies the machine from the snapshot, or else from the log's first command. Undefined if there is neither. */
 async function findMachineInData(location: LogLocation, snapshot: Snapshot | undefined): Promise<string | undefined> {
   if (snapshot !== undefined) return getSnapshotOwner(snapshot);
   let nextIndex = 1n;
   for await (const { item } of readLog(location)) {
-    // The replay reports damage, and a log that lacks its first entries.
+    // Give up if the log is damaged or lacks its first entries. The replay reports both problems later.
     if (item.type === 'problem' || item.frame.index !== nextIndex++) return undefined;
     const payload = decodePayload(item.frame.command);
     if (!('command' in payload)) continue;

@@ -88,7 +88,7 @@ export class NativeSource implements LogSource {
   }
 }
 
-/** Repair works on a complete log, so a segment maps to its data directory. */
+/** Returns the path to suggest for `raft log repair`. Repair needs the whole log, so a segment gives its directory. */
 function getRepairPath(location: LogLocation): string {
   // `shownAs` is set if the real path would mean nothing to the user, so suggest a placeholder.
   if (location.segments[0].shownAs !== undefined) return 'FILE';

@@ -54,7 +54,10 @@ export async function* readLog(
   }
 }
 
-/** Returns the index that a segment must reach: the commit hint for the last one, else 0. Call it before the scan. */
+/**
+ * Returns the index that a segment must reach: the commit hint for the last one, else 0. Call it before the scan,
+ * because a running node may raise the hint.
+ */
 export async function readRequiredLastIndex(location: LogLocation, segment: SegmentFile): Promise<bigint> {
   return segment === location.segments.at(-1) ? await readCommitHint(location) : 0n;
 }
@@ -66,7 +69,7 @@ export function buildScanOptions(location: LogLocation, segment: SegmentFile, co
     location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBeforeLog(location);
   const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
-    // Only the `last` segment of a log may end in a torn write.
+    // Only a `last` segment may end in a torn write. `end` is `earlier` if the location omits the log's end.
     segmentPosition: isLastSegment ? location.end : 'earlier',
     ...(firstIndex === undefined ? {} : { firstIndex }),
     ...continuity,

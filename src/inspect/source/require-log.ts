@@ -18,7 +18,7 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
-  // Request no values: this only tests whether the file is readable.
+  // `() => false`: no key needs its full value, because this only tests whether the file is readable.
   const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
   const quotedPath = quoteShellArg(path);
   const stateFile = keyState && (await checkStateFile(path, quotedPath));

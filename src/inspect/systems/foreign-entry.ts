@@ -50,7 +50,7 @@ export interface ForeignPayload {
   readonly member?: ForeignMember | undefined;
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number | undefined;
-  /** Set only if a command is split across entries: the reassembled command in the last one, null in the others. */
+  /** For a command that is split across entries: its last entry has the reassembled command, and the others null. */
   readonly completeCommand?: Uint8Array | null;
 }
 

@@ -15,7 +15,7 @@ export interface ForeignChange {
   readonly before: Uint8Array | null;
   /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
   readonly after: Uint8Array | null;
-  /** Set only for a range delete, which starts at `key`: tests whether it may remove a key that no entry has named. */
+  /** Set only for a range delete from `key` on: tests whether it may remove a key that the replay has not seen. */
   readonly isInDeletedRange?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
@@ -80,7 +80,7 @@ export interface ForeignClock {
 export interface ForeignReplayOptions {
   /** Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved state. */
   readonly isComplete: boolean;
-  /** Selects the keys whose values the caller needs. */
+  /** Selects the keys whose changes and full values the caller needs. Other long values may be kept as fingerprints. */
   readonly isRequested: (key: string) => boolean;
 }
 

@@ -149,7 +149,7 @@ export interface StateFormat {
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
   readDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
-  readKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
+  readKeys(needsValue: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
@@ -170,7 +170,7 @@ export interface MissingLogCase {
 
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {
-  /** Whether the recovery discards entries that this server does not know to be committed. If false, it commits all of them. */
+  /** Whether the recovery discards the entries that this server does not know to be committed, or else commits them. */
   readonly discardsUncommitted: boolean;
   /** Returns the system's recovery command, given the path of the first log file. */
   suggestCommand(firstLogPath: string): string;
@@ -202,7 +202,7 @@ export interface ForeignFormat {
   /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
   measureRecord(bytes: Uint8Array): number;
   /**
-   * Decodes the entry whose record starts `bytes`, if there is a complete one. For the last chunk of a command that
+   * Decodes the entry at the start of `bytes`, if its record is complete. For the last chunk of a command that
    * is split across entries, `earlierChunks` holds the records of the other chunks.
    */
   decodeEntry(bytes: Uint8Array, offset: number, earlierChunks?: readonly Uint8Array[]): LogEntry | undefined;

@@ -15,7 +15,7 @@ export interface AtomicWriteOptions {
   readonly choosePath?: (temporaryPath: string) => Promise<string>;
 }
 
-/** Errors of a directory fsync that a network file system does not support, or that lacks read permission. */
+/** A directory fsync fails with these codes on some network file systems, or if the directory is not readable. */
 const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
 /** Writes and fsyncs a temporary file, then renames or links it. An error or a signal removes the temporary file. */

@@ -25,7 +25,7 @@ export async function needsOwnerChange(directory: string): Promise<boolean> {
   return uid !== 0 || gid !== process.getegid?.();
 }
 
-/** If root, creates an empty file with the owner of its directory. The caller's own `open` reports a failure. */
+/** As root, creates an empty file with its directory's owner. Ignores an `open` error: the caller will get it too. */
 export async function precreateFileIfRoot(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const file = await open(path, 'wx').catch(() => undefined);

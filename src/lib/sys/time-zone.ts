@@ -68,13 +68,13 @@ function readZoneFile(path: string): TimeZone | undefined {
 function decodeZoneFile(file: Buffer): TimeZone | undefined {
   if (!/^TZif[2-9]/.test(file.toString('latin1', 0, 5))) return undefined;
   const block = file.subarray(decodeHeader(file, 4).blockBytes);
-  const { changeCount, leapCount, blockBytes } = decodeHeader(block, 8);
+  const { transitionCount, leapCount, blockBytes } = decodeHeader(block, 8);
   // Each transition takes 9 bytes: all 8-byte times come first, then a 1-byte type index for each.
-  const typesStart = TZIF_HEADER_BYTES + 9 * changeCount;
+  const typesStart = TZIF_HEADER_BYTES + 9 * transitionCount;
   const readUtcOffsetMs = (type: number) => 1_000 * block.readInt32BE(typesStart + TIME_TYPE_BYTES * type);
-  const transitions = Array.from({ length: changeCount }, (_, i) => ({
+  const transitions = Array.from({ length: transitionCount }, (_, i) => ({
     timeMs: 1_000 * Number(block.readBigInt64BE(TZIF_HEADER_BYTES + 8 * i)),
-    offsetMs: readUtcOffsetMs(block.readUInt8(typesStart - changeCount + i)),
+    offsetMs: readUtcOffsetMs(block.readUInt8(typesStart - transitionCount + i)),
   }));
   const firstOffsetMs = readUtcOffsetMs(0);
   const getRuleOffsetMs = parseZoneRule(block.toString('latin1', blockBytes).trim());
@@ -89,15 +89,15 @@ function decodeZoneFile(file: Buffer): TimeZone | undefined {
   };
 }
 
-/** Decodes a TZif header, which ends with six 32-bit counts. `changeCount` is the number of offset transitions. */
+/** Decodes a TZif header, which ends with six 32-bit counts. */
 function decodeHeader(block: Buffer, timeBytes: number) {
   const readCount = (position: number) => block.readUInt32BE(20 + 4 * position);
-  const [leapCount, changeCount] = [readCount(2), readCount(3)];
-  const tableBytes = leapCount * (timeBytes + 4) + changeCount * (timeBytes + 1) + readCount(4) * TIME_TYPE_BYTES;
+  const [leapCount, transitionCount] = [readCount(2), readCount(3)];
+  const tableBytes = leapCount * (timeBytes + 4) + transitionCount * (timeBytes + 1) + readCount(4) * TIME_TYPE_BYTES;
   // Counts 0, 1 and 5 are byte lengths: of two arrays of indicators, and of the zone abbreviations.
   return {
     leapCount,
-    changeCount,
+    transitionCount,
     blockBytes: TZIF_HEADER_BYTES + tableBytes + readCount(0) + readCount(1) + readCount(5),
   };
 }

@@ -5,7 +5,7 @@
  */
 import type { Denial } from '../denial.ts';
 
-/** Matches the certificate date in a rejection message, in UTC: the day of expiry, or the day and time from which it is valid. */
+/** Matches the UTC date in a rejection message: the day a certificate expired, or the minute it becomes valid. */
 const CERTIFICATE_DATE_PATTERN = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**

@@ -2,7 +2,7 @@ import { tryDecodeUtf8 } from '../bytes.ts';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** Without a byte-order mark, a file counts as UTF-16 if this many leading bytes are ASCII encoded as UTF-16. */
+/** Without a byte-order mark, a file counts as UTF-16 if a sample from its start is ASCII text in that encoding. */
 const SAMPLE_BYTES = 1_024;
 const SAMPLE_BYTES_MIN = 4;
 

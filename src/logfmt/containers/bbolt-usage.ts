@@ -13,7 +13,7 @@ export interface PageUsage {
   readonly isExact: boolean;
 }
 
-/** Also passes the items of every bucket to `onItems`. Returns undefined if both meta pages are damaged. */
+/** Measures used and free space, and passes each bucket's items to `onItems`. Undefined if no meta page is intact. */
 export function* readPageUsage(
   fileBytes: number,
   onItems: (bucket: string, items: readonly BoltItem[]) => void,

@@ -85,7 +85,7 @@ export class FieldReader {
     return new FieldReader(this.#bytes, start, this.#offset);
   }
 
-  /** Skips fixed-width numbers, which the supported logs do not use, and returns undefined for them. */
+  /** Reads a varint or bytes. Skips a fixed-width number and returns undefined, because no supported log uses one. */
   readValue(): bigint | Uint8Array | undefined {
     if (this.#wireType === WIRE_VARINT) return this.readUint64();
     if (this.#wireType === WIRE_BYTES) return this.readBytes();

@@ -56,7 +56,7 @@ export class ConnectionLimiter {
     if (state !== undefined && !state.isPeer) state.idleOrder = this.#idleCounter++;
   }
 
-  /** Exempts a peer's connection from being closed. Any client can pose as a peer, so at most half are exempted. */
+  /** Protects a peer's connection from being closed. Any client can pose as a peer, so peers get half of the limit. */
   markAsPeer(socket: Socket): void {
     const state = this.#openConnections.get(socket);
     if (state === undefined || state.isPeer || this.#peerCount >= this.#connectionsMax / 2) return;

@@ -28,6 +28,7 @@ export class DeniedError extends RaftError {
 export function parseDenial(errorObject: unknown): Denial | undefined {
   const denial = getField(errorObject, 'denial');
   const cause = DENIAL_CAUSES.find((knownCause) => knownCause === getField(denial, 'cause'));
+  // `limitMs` is the Unix time at which the rejected certificate expired or becomes valid.
   const limitMs = getField(denial, 'limitMs');
   const isValidTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());
   return cause && { cause, ...(isValidTime && { limitMs }) };

@@ -29,11 +29,11 @@ const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
 export interface FastPathCallbacks {
   /** Returns undefined if `node:http` must serve the request. */
   findRoute(method: string, path: string): FastPathRoute | undefined;
-  /** Returns the header lines that identify the node. Every response has them, except that to a POST. */
+  /** Returns the header lines that identify the node. Responses to a POST omit them. */
   getIdentityLines(): string;
   authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
-  /** Called when a request has arrived. It calls `serve` at once or soon. */
+  /** Called when a request has arrived. Must call `serve`, at once or soon. */
   onRequest(socket: Socket, serve: () => void): void;
   /** Called when the connection is ready for the next request. */
   onIdle(socket: Socket): void;
@@ -50,7 +50,7 @@ interface HeaderBlock {
   readonly bodyBytes: number;
 }
 
-/** A parsed head. It is cached, because the requests of a connection usually repeat it, or at least its headers. */
+/** A parsed head. It is cached, because the next request on a connection usually has the same head or headers. */
 interface RequestHead extends Required<Pick<FastPathRequest, 'query' | 'rest'>> {
   /** The raw head, including the empty line that ends it. */
   readonly text: string;
@@ -59,8 +59,8 @@ interface RequestHead extends Required<Pick<FastPathRequest, 'query' | 'rest'>> 
 }
 
 /**
- * Serves simple requests on one connection, because `node:http` would take three times as long as all other work for
- * a command. A simple request is for a frequent route, has at most a short body, and arrives in one chunk. The
+ * Serves the simple requests of one connection without `node:http`, which takes three times as long as all other work
+ * for a command. A simple request is for a frequent route, has at most a short body, and arrives in one chunk. The
  * first request that is not simple hands the connection to `node:http` permanently.
  */
 export class FastPathConnection {
@@ -229,7 +229,7 @@ function parseHeaderBlock(text: string): HeaderBlock | undefined {
 /** A longer body is written on its own, instead of being copied into the string of the head. */
 const INLINE_BODY_BYTES_MAX = 64 * 1024;
 
-/** Writes a response, a short one with one system call. Returns false if the socket's buffer is full. */
+/** Writes a response. A short response takes one system call. Returns false if the socket's buffer is full. */
 function writeResponse(socket: Socket, response: RouteResponse, extraLines: string): boolean {
   const { status, contentType, headers = {} } = response;
   const isAscii = typeof response.body === 'string' && Buffer.byteLength(response.body) === response.body.length;
@@ -245,7 +245,7 @@ function writeResponse(socket: Socket, response: RouteResponse, extraLines: stri
 
 const scratch = Buffer.alloc(1024);
 
-/** Short arrays go through `scratch`: to wrap one in a `Buffer`, V8 must move it, which is slower than copying. */
+/** Copies a short array to `scratch`. Wrapping it in a `Buffer` is slower: V8 must first move it off its heap. */
 function toLatin1(bytes: Uint8Array): string {
   if (bytes.length > scratch.length)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

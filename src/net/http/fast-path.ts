@@ -44,10 +44,11 @@ export class FastPath {
       buildRejection,
       onRequest: (socket, serve) => {
         connections.markBusy(socket);
-        acceptBurst.runAfter(serve);
+        acceptBurst.runAfterBurst(serve);
       },
       onIdle: (socket) => this.#markIdle(socket),
       onBackpressure: (socket) => {
+        // Let the connection limiter close this socket, so that slow readers cannot occupy all connections.
         connections.markIdle(socket);
         socket.setTimeout(options.slowClientTimeoutMs);
       },
@@ -125,16 +126,16 @@ class AcceptBurst {
     this.#checkAfterTurn(performance.now() + BURST_MS_MAX);
   }
 
-  runAfter(serve: () => void): void {
+  runAfterBurst(serve: () => void): void {
     if (this.#heldRequests === undefined) serve();
     else this.#heldRequests.push(serve);
   }
 
   #checkAfterTurn(deadlineMs: number): void {
     setImmediate(() => {
-      const continues = this.#hasAcceptedThisTurn && performance.now() < deadlineMs;
+      const isBurstOngoing = this.#hasAcceptedThisTurn && performance.now() < deadlineMs;
       this.#hasAcceptedThisTurn = false;
-      if (continues) return this.#checkAfterTurn(deadlineMs);
+      if (isBurstOngoing) return this.#checkAfterTurn(deadlineMs);
       const heldRequests = this.#heldRequests ?? [];
       this.#heldRequests = undefined;
       for (const serve of heldRequests) serve();

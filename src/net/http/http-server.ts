@@ -49,7 +49,7 @@ const CONNECTIONS_CHECK_INTERVAL_MS = 250;
 export interface HttpServerOptions {
   /** The routes available during startup. Other paths return 503 until `serve` is called. */
   readonly routes: readonly AnyRoute[];
-  /** Headers added to the response of every request except POSTs, until `serve` replaces them. */
+  /** Headers for every response, except those to POST requests. `serve` replaces them with the node's identity. */
   readonly headers: Readonly<Record<string, string>>;
   /** Default: no TLS, and every request is allowed. */
   readonly tls?: TlsOptions | undefined;
@@ -98,7 +98,7 @@ export class HttpServer {
   #routes: readonly AnyRoute[];
   #headers: Readonly<Record<string, string>>;
   /** `#headers` as text, for the fast path. */
-  #identityLines = '';
+  #headerLines = '';
   #phase: 'starting' | 'serving' = 'starting';
   #onPeerStream: PeerStreamHandler | undefined;
   readonly #peerSockets = new Set<Socket>();
@@ -151,7 +151,7 @@ export class HttpServer {
           (route): route is FastPathRoute =>
             'isFrequent' in route && route.method === method && matchesPath(route, path),
         ),
-      getIdentityLines: () => this.#identityLines,
+      getIdentityLines: () => this.#headerLines,
       authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
       buildRejection: ({ method, path }, error) => this.#buildRejection(`${method} ${path}`, error),
     });
@@ -210,7 +210,7 @@ export class HttpServer {
     this.#onPeerStream = onPeerStream;
     this.#routes = routes;
     this.#headers = headers;
-    this.#identityLines = Object.entries(headers)
+    this.#headerLines = Object.entries(headers)
       .map(([name, value]) => `${name}: ${value}\r\n`)
       .join('');
     this.#phase = 'serving';

@@ -5,7 +5,7 @@ export const PATHS = {
   appendEntries: '/raft/appendentries',
   command: '/raft/command',
   setConfiguration: '/raft/setconfiguration',
-  /** An exchange of only the handshake header (`HEADERS.hello`) between nodes, without a Raft message. */
+  /** Nodes use this path to exchange their handshake headers (`HEADERS.hello`) without a Raft message. */
   greeting: '/raft/greeting',
   preVote: '/raft/prevote',
   /** A command with session headers, which is applied at most once. */
@@ -19,7 +19,7 @@ export const PATHS = {
   /** Accepts a stream of commands, one per line. */
   commands: '/raft/commands',
   query: '/raft/query',
-  /** This and the next take independent calls in one request, and return an outcome for each. */
+  /** Both batch paths take several independent calls in one request, and return an outcome for each call. */
   commandBatch: '/raft/batch/commands',
   queryBatch: '/raft/batch/queries',
   snapshot: '/raft/snapshot',

@@ -78,6 +78,7 @@ function buildExtensions(usage: CertificateContent['usage']) {
   const { clientAuth, serverAuth } = ExtendedKeyUsage;
   switch (usage.type) {
     case 'authority':
+      // The arguments mean: is a CA, has no limit on the chain length. Each final `true` marks an extension critical.
       return [
         new BasicConstraintsExtension(true, undefined, true),
         new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),

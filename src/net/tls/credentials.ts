@@ -191,7 +191,7 @@ function readIdentity(files: readonly string[]): Identity {
     const certificates = parsePemCertificates(text);
     const roots = certificates.filter(isRootCertificate);
     const leaf = certificates.find((each) => !each.ca);
-    // Without a leaf there is no chain, even if there is an intermediate (a rotated CA's cross-signed certificate).
+    // After a CA rotation, a file can have a cross-signed intermediate but no leaf. The chain is then empty.
     const intermediates = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
     const chain = leaf === undefined ? [] : [leaf, ...intermediates];
     const key = findPemPrivateKey(text);

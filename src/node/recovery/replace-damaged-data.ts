@@ -18,7 +18,7 @@ import { prepareRejoin } from './rejoin.ts';
 const LEADER_WAIT_MS = 30_000;
 const RETRY_DELAY_MS = 1_000;
 
-/** The reason that `raft status` shows for a node that cannot copy its data yet. */
+/** Stored in the lock file as `waits`. `raft status` shows it while the node cannot copy its data yet. */
 const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it from';
 
 /**
@@ -109,9 +109,9 @@ async function hasNoNodeFiles(dataDir: string): Promise<boolean> {
 
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
 async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | undefined): Promise<readonly string[]> {
-  const { id, dataDir, peers = [], moved = [], join: joinOptions } = options;
+  const { id, dataDir, peers = [], moved: movedPeers = [], join: joinOptions } = options;
   const members = [
-    ...moved,
+    ...movedPeers,
     ...peers,
     ...(await NodeDisk.create(dataDir).then(readLastMembers, () => [])),
     ...(identity?.peers ?? []),

@@ -48,9 +48,9 @@ export function createAdministrationRoutes(
 }
 
 /**
- * Handles `POST /raft/setconfiguration`. In peterbourgon/raft, this route took gob and never worked. Ours takes
- * `{"peers":[{"id","url"}]}` with all voters of the new configuration. The response matches peterbourgon/raft:
- * `{"success":true}` or `{"error"}`.
+ * Handles `POST /raft/setconfiguration`. The route comes from the Go library peterbourgon/raft, where it expected Go's
+ * gob encoding and never worked. Here it takes `{"peers":[{"id","url"}]}` with all voters of the new configuration.
+ * The response matches that library's: `{"success":true}` or `{"error"}`.
  */
 async function handleSetConfiguration(
   service: RaftService,

@@ -16,9 +16,10 @@ import type { QueryOptions, RaftService } from '../../raft/service.ts';
 
 type RunCall = (call: BatchCall) => Promise<BatchOutcome>;
 
+/** Tells the client to resend the query in a request of its own. */
 const SEND_ALONE_OUTCOME: BatchOutcome = { status: SEND_ALONE_STATUS, index: 0, term: 0, body: EMPTY_BYTES };
 
-/** Creates the routes for batches. Unlike the commands of a series, their calls succeed or fail independently. */
+/** Creates the routes for batches of commands or queries. Each call of a batch succeeds or fails independently. */
 export function createBatchRoutes(
   service: RaftService,
   toOptions: (request: FastPathRequest) => QueryOptions,
@@ -43,7 +44,7 @@ export function createBatchRoutes(
             const fits = responseBytes <= CALL_BATCH_RESPONSE_BYTES_MAX;
             return fits ? { status: 200, index: 0, term: 0, body: response } : SEND_ALONE_OUTCOME;
           },
-          // When the query is sent alone, the server logs an unexpected error and hides its details.
+          // Leave an unexpected error to the route for single queries, which logs it and hides its details.
           (error: unknown) => (error instanceof RaftError ? toErrorOutcome(error) : SEND_ALONE_OUTCOME),
         );
     }),

@@ -58,7 +58,7 @@ async function* streamResults(
  * command's session id and sequence number (`place`), and the others are numbered consecutively.
  */
 async function* readCommandBatches({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
-  const firstPosition = parseSessionHeaders(headers);
+  const firstPlace = parseSessionHeaders(headers);
   let commandCount = 0;
   for await (const lines of readLineBatches(chunks, {
     bytesMax: COMMAND_BYTES_MAX,
@@ -66,14 +66,14 @@ async function* readCommandBatches({ headers, chunks }: StreamRequest): AsyncGen
   })) {
     const commands = lines
       .filter((line) => line.length > 0)
-      .map((command) => ({ command, place: advanceSequence(firstPosition, commandCount++) }));
+      .map((command) => ({ command, place: advanceSequence(firstPlace, commandCount++) }));
     for (let offset = 0; offset < commands.length; offset += BATCH_COMMANDS_MAX)
       yield commands.slice(offset, offset + BATCH_COMMANDS_MAX);
   }
 }
 
-function advanceSequence(firstPosition: SessionPlace | undefined, count: number): SessionPlace | undefined {
-  return firstPosition === undefined ? undefined : { ...firstPosition, sequence: firstPosition.sequence + count };
+function advanceSequence(firstPlace: SessionPlace | undefined, count: number): SessionPlace | undefined {
+  return firstPlace === undefined ? undefined : { ...firstPlace, sequence: firstPlace.sequence + count };
 }
 
 function createLineTooLongError(lineNumber: number): RaftError {

@@ -162,6 +162,7 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
 
 /** Decodes the key from `rest`, the path after `/kv/`, which may be percent-encoded or plain UTF-8. */
 function parseKey({ rest = '' }: FastPathRequest): string {
+  // Printable ASCII without `%` needs no decoding.
   if (/^[!-$&-~]+$/.test(rest)) return rest;
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
   // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.

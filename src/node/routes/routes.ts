@@ -58,13 +58,13 @@ export interface ClientRoutesOptions {
 
 type CallerRequest = Pick<RouteRequest, 'headers' | 'caller'>;
 
-/** The options of a request that follow from who has sent it. */
+/** The options of a request that depend on its sender. */
 type CallerOptions = Required<Omit<QueryOptions, 'signal' | 'timeoutMs'>>;
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
   const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(node.clusterId, request));
-  const toCheckedOptions = (request: RouteRequest) => ({ ...toOptions(request), signal: request.signal });
+  const toOptionsWithSignal = (request: RouteRequest) => ({ ...toOptions(request), signal: request.signal });
   // `isFrequent` lets a route use the fast path, which bypasses `node:http`.
   const commandRoute = { method: 'POST', isFrequent: true, role: 'write', bodyBytesMax: COMMAND_BYTES_MAX } as const;
   const readRoute = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
@@ -97,8 +97,8 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   return [
     ...frequentRoutes,
     createCommandsRoute(service, toOptions),
-    ...createAdministrationRoutes(service, toCheckedOptions),
-    ...createSnapshotRoutes(service, toCheckedOptions),
+    ...createAdministrationRoutes(service, toOptionsWithSignal),
+    ...createSnapshotRoutes(service, toOptionsWithSignal),
     ...createKvRoutes(options),
     createLogRoute(service, (request) => requireSameCluster(node.clusterId, request)),
     createGetRoute(PATHS.stats, 'read', async () => {
@@ -116,7 +116,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   ];
 }
 
-/** With a user's machine, these routes explain why they fail: a 404 would look like a missing key. */
+/** If the node runs a user's machine, the key-value routes return an error, because a 404 looks like a missing key. */
 function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesOptions): readonly AnyRoute[] {
   const itemRoutes = createItemRoutes(createItemStore(service, clusterId));
   const watchRoute = createWatchRoute(service, (request) => requireSameCluster(clusterId, request));
@@ -153,6 +153,7 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
 
 /** `GET /livez` always succeeds: a restart would not help a node that is still starting or has no leader. */
 export function createLivenessRoute(): Route {
+  // The role `null` means that anyone may call the route.
   return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ok\n' }));
 }
 

@@ -24,7 +24,7 @@ export interface BackupContents {
   readonly clusterId: string | null;
   /** The machine that wrote the snapshots: see `getSnapshotOwner`. Null if no snapshot could be read. */
   readonly machine: string | null;
-  /** Whether `ranges` need a `--machine` that was not given. Without it, only `snapshots` can be restored. */
+  /** Whether replaying log entries needs a `--machine` that was not given. If so, only snapshots can be restored. */
   readonly needsMachine: boolean;
   /** The ranges of log indexes that can be restored. Entries are missing between consecutive ranges. */
   readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];

@@ -31,9 +31,9 @@ export interface BackupListing {
    * whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
    */
   readonly anchors: readonly BackupSnapshotFile[];
-  /** Empty files whose names record where the backup begins. The last names the oldest snapshot that must exist. */
+  /** Empty files that mark where the backup begins. The last marker's index is that of the oldest required snapshot. */
   readonly startMarkers: readonly { readonly path: string; readonly index: number }[];
-  /** Markers for ranges of entries that the backup never received. It resumed with a snapshot at `last`. */
+  /** Markers for ranges of entries that the backup never received. The backup resumed with a snapshot at `last`. */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
   /** The incarnations (random ids of data directories) of all nodes that the backup has seen in the cluster. */
   readonly incarnations: readonly string[];

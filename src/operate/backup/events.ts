@@ -1,10 +1,10 @@
 /** An event that `raft backup` reports. With `--json`, each event is one line. */
 export type BackupEvent =
-  /** `snapshot`: one was saved. `following`: caught up with the cluster. `stopped`: finished, up to `index`. */
+  /** At `index`, the backup saved a `snapshot`, caught up with the cluster (`following`), or `stopped`. */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** Entries were missed, so the state cannot be restored at any index in the range `from` to `to`. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
-  /** Entries were saved but not replayed as a test, because the code of the machine is missing or old. */
+  /** Entries were saved, but a test restore could not replay them: the state machine's code is missing or too old. */
   | { readonly type: 'not-replayed'; readonly reason: string }
   // `waiting`: the cluster is unavailable. `damaged`: the latest state cannot be restored from the files.
   | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }

@@ -108,7 +108,7 @@ export async function writeBackupSnapshot(
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
       await validate?.(info);
       const path = getBackupSnapshotPath(dir, info.index);
-      // Move a damaged file of the same name aside, or it would be kept instead of the new one.
+      // The write never replaces an existing file, so move a damaged file of the same name aside.
       if (existsSync(path) && (await verifySnapshotFile(path))?.index !== info.index)
         await rename(path, `${path}.damaged`);
       return path;

@@ -22,8 +22,9 @@ const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restore
  * incarnations (random ids of data directories), because a recreated cluster has the same cluster id. `isProven`
  * skips the check if a matching log entry has already identified the cluster.
  *
- * Returns the path of a permanent marker file, whose absence shows that the directory was emptied. Throws
- * `configuration`, or `unreachable` if a known node may be among those that do not respond.
+ * Each node is recorded as a marker file that the backup never deletes. Returns the path of one such file, so that the
+ * caller can detect if `dir` is emptied later. Throws `configuration` if no node is known, or `unreachable` if a known
+ * node may be among those that do not respond.
  */
 export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);

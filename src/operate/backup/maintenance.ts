@@ -8,7 +8,7 @@ import { HOUR_MS } from '../../lib/time.ts';
 import { type BackupListing, buildRestoreChain, type EntriesFile, listBackup, listRestoreChains } from './directory.ts';
 import { type EntryBatch, readEntriesFile, returnIfDamagedOrMissing, writeEntriesFile } from './files.ts';
 
-/** How long superseded and temporary files stay, so that a concurrent copy gets a file or its replacement. */
+/** Deletion waits this long, so that a tool that is copying the backup gets either a file or its replacement. */
 const DELETION_DELAY_MS = HOUR_MS;
 
 /** Small files are merged in groups of up to this many, because a busy cluster produces 200,000 a day. */
@@ -21,7 +21,10 @@ const SMALL_FILE_BYTES = 64 * 1024;
 const SNAPSHOT_AGE_MS_MAX = 24 * HOUR_MS;
 const SNAPSHOT_TRIGGER_BYTES_MIN = 64 * 1024 * 1024;
 
-/** Whether the newest snapshot is too old, or the entries after it exceed both its size and a fixed minimum. */
+/**
+ * Whether the newest snapshot is too old, or the entries after it exceed both its size and a fixed minimum. `keepMs`
+ * is the backup's retention period.
+ */
 export async function isSnapshotDue(dir: string, nowMs: number, keepMs = Number.POSITIVE_INFINITY): Promise<boolean> {
   const backup = await listBackup(dir);
   const newestSnapshot = backup.snapshots.at(-1);
@@ -92,6 +95,7 @@ async function mergeFiles(dir: string, files: readonly EntriesFile[]): Promise<v
     batches.push(lastBatch);
     const frames = batches.map((batch) => batch.frames);
     if (file !== files.at(-1) && sum(frames.map(({ length }) => length)) < MERGE_BYTES_MAX) continue;
+    // `after` is the log position just before a batch, so the merged file takes it from the first batch.
     const { after } = batches[0] ?? lastBatch;
     await writeEntriesFile(
       dir,

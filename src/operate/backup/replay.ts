@@ -12,7 +12,7 @@ import { createDamagedFileError, type EntryBatch, getEntryTimeMs, MachineNeededE
 
 const MACHINE_MISMATCH_HINT = '. The machine of --machine may differ from that of the nodes, or not be deterministic';
 
-/** Replays a backup's entries on a snapshot. Without the code of its machine, only the log position is tracked. */
+/** Replays a backup's entries on a snapshot. If the state machine's code is missing, tracks only the log position. */
 export class BackupReplay {
   readonly #startSnapshot: Snapshot;
   readonly #replay: Replay | undefined;
@@ -20,7 +20,7 @@ export class BackupReplay {
   #info: SnapshotInfo;
   #isHashVerified = true;
 
-  /** The key-value store needs no `machine`. Throws `configuration` if the snapshot is of another one. */
+  /** Omit `machine` for the key-value store. Throws `configuration` if `machine` cannot load the snapshot. */
   constructor(startSnapshot: Snapshot, machine?: MachineType) {
     if (machine !== undefined) requireSnapshotOwner(startSnapshot, machine);
     this.#mismatchHint = machine === undefined ? '' : MACHINE_MISMATCH_HINT;

@@ -46,10 +46,10 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
 }
 
 export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
-  const [savedOwner, liveOwner] = [getSnapshotOwner(backupSnapshot), getSnapshotOwner(liveSnapshot)];
-  if (isDefinedName(savedOwner) || isDefinedName(liveOwner))
+  const [savedMachine, liveMachine] = [getSnapshotOwner(backupSnapshot), getSnapshotOwner(liveSnapshot)];
+  if (isDefinedName(savedMachine) || isDefinedName(liveMachine))
     throw new WrongMachineError(
-      `The backup is of ${describeMachine(savedOwner)}, and the cluster runs ${describeMachine(liveOwner)}. --prefix needs the key-value store on both sides.`,
+      `The backup is of ${describeMachine(savedMachine)}, and the cluster runs ${describeMachine(liveMachine)}. --prefix needs the key-value store on both sides.`,
       ['Restore a new cluster instead, with --peers and --output.'],
     );
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];

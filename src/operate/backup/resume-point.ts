@@ -47,6 +47,7 @@ export async function readResumePoint(backup: BackupListing, index: number): Pro
     );
     const snapshot = await readBackupSnapshotInfo(snapshotFile).catch(rethrowWithRemovalAdvice(snapshotFile));
     const { clusterId, term } = snapshot;
+    // The anchor is a file that holds the last entries up to the snapshot's index.
     return { clusterId, index, term, tail: await readAnchor(backup.dir, index), snapshot };
   }
   const { after, entries } = await readEntriesFile(file).catch(rethrowWithRemovalAdvice(file));

@@ -55,7 +55,7 @@ export class Retention {
       const snapshotTimeMs = await readSnapshotTime(backup, baseSnapshot);
       if (snapshotTimeMs === null || !(await this.#isExpired(baseSnapshot, snapshotTimeMs, clocks))) continue;
       if (await this.#hasRecentFile(backup, baseSnapshot, clocks)) continue;
-      // Replay one more entry, to prove that the snapshot matches the entries that are retained.
+      // Replay the entry after the snapshot, if any, to prove that the snapshot matches the entries that are retained.
       const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
       if ((await findRestoreProblem(backup, baseSnapshot, nextIndex, machine)) !== undefined) continue;
       const bytes = await sumFileSizes(expiredFiles);
@@ -80,7 +80,7 @@ export class Retention {
     { localNowMs, clusterNowMs }: ClockReadings,
   ): Promise<boolean> {
     const fileAgeMs = Math.max(0, Math.round(localNowMs - (await statOrEmpty(path)).mtimeMs));
-    // Use the earlier clock, so that one clock jumping forward cannot expire an entry, whatever the file time is.
+    // Use the earlier clock, so that a forward jump of just one clock cannot make the entry look expired.
     const entryAgeMs = Math.max(0, Math.min(clusterNowMs, localNowMs) - snapshotTimeMs);
     const [minAgeMs, maxAgeMs] = [Math.min(fileAgeMs, entryAgeMs), Math.max(fileAgeMs, entryAgeMs)];
     if (minAgeMs >= this.#keepMs) return true;
@@ -108,7 +108,7 @@ export class Retention {
     }
     for (const file of backup.entriesFiles) {
       if (file.last > baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
-      // Check the entry timestamps too, because a merged file is newer than its entries.
+      // Also check the file's latest entry timestamp, because a file merged from older files is newer than its entries.
       const header = await readEntriesHeader(file).catch(returnIfDamagedOrMissing);
       if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
     }

@@ -24,7 +24,7 @@ import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { BackupWriter, returnIfOutage } from './writer.ts';
 
-/** How often new entries are fetched: so often that, if one node fails, another is tried within a second. */
+/** The interval between fetches. It is short enough that, if one node fails, another is tried within a second. */
 const POLL_MS = 400;
 
 /** Outages shorter than this, such as elections, are not reported. */
@@ -42,7 +42,7 @@ export interface BackupOptions {
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
-  /** The code with which entries are replayed as a test. The key-value store needs none. */
+  /** The state machine that replays entries in test restores. Not needed for the key-value store. */
   readonly machine?: MachineType | undefined;
   readonly stopSignal: AbortSignal;
   readonly report: BackupReporter;
@@ -85,7 +85,7 @@ class BackupRunner {
   #state: 'starting' | 'following' | 'waiting' = 'starting';
   #fetchQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
-  /** Set once the machine has proved to lack a command. The backup goes on saving entries, and fails at its end. */
+  /** Set if `options.machine` cannot replay the log. The backup keeps saving entries, and `finish` throws this. */
   #outdatedMachineError: WrongMachineError | undefined;
   /** -Infinity if the last fetch failed. */
   #lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
@@ -155,7 +155,7 @@ class BackupRunner {
   }
 
   /**
-   * Saves the next page of entries. Returns `more` if others are waiting, `current` if caught up, or the error of an
+   * Saves the next page of entries. Returns `more` if entries remain, `current` if caught up, or the error of an
    * outage. Fetches are queued because `#addSnapshot` also fetches, while the fetch loop runs.
    */
   #enqueueFetch(): Promise<'more' | 'current' | RaftError> {
@@ -263,7 +263,7 @@ class BackupRunner {
     return problem?.message;
   }
 
-  /** A `catch` handler. An upgrade of the nodes must not stop a backup that still has the earlier version. */
+  /** A `catch` handler. If upgraded nodes log a command that `options.machine` lacks, the backup must keep running. */
   #recordOutdatedMachine(error: unknown): undefined {
     if (!(error instanceof WrongMachineError)) throw error;
     if (this.#outdatedMachineError === undefined) this.#options.report({ type: 'not-replayed', reason: error.message });

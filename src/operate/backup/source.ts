@@ -102,7 +102,7 @@ export class BackupSource {
     return [];
   }
 
-  /** Returns NaN if no node responds. Queries all nodes, because one may share its clock with the backup's host. */
+  /** Guards pruning against a fast local clock. Asks all nodes, as one may share that clock. NaN if none responds. */
   async readEarliestClockMs(): Promise<number> {
     const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_READ_TIMEOUT_MS };
     const pages = await Promise.all(
@@ -202,7 +202,7 @@ function rankServers({ answers, known }: ClusterView): string[] {
     .map(({ url }) => url);
 }
 
-/** Prefers the listed codes: another error, such as a rejection, matters only if no node is merely unavailable. */
+/** Reports a node's rejection only if no other node has failed with a listed code, such as a temporary outage. */
 function pickFailureToReport(failures: readonly RaftError[]): RaftError {
   const preferredCodes = ['compacted', 'no-leader', 'unreachable', 'stopping'];
   const [preferred] = preferredCodes.flatMap((code) => failures.filter((failure) => failure.code === code));

@@ -48,7 +48,7 @@ class BackupVerifier {
   /** The replay in progress. Undefined after a state mismatch, until the next snapshot. */
   #replay: BackupReplay | undefined;
   #clusterId: string | null = null;
-  #owner: string | null = null;
+  #snapshotMachineName: string | null = null;
   #matchedHashCount = 0;
   #missingFileError: RaftError | undefined;
 
@@ -79,8 +79,9 @@ class BackupVerifier {
     return {
       dir,
       clusterId: this.#clusterId,
-      machine: this.#owner,
-      needsMachine: this.#machine === undefined && this.#owner !== null && this.#owner !== 'kv',
+      machine: this.#snapshotMachineName,
+      needsMachine:
+        this.#machine === undefined && this.#snapshotMachineName !== null && this.#snapshotMachineName !== 'kv',
       ranges: this.#ranges,
       lastIndex,
       snapshots: snapshots.filter(isUsable).map(({ index }) => index),
@@ -129,13 +130,13 @@ class BackupVerifier {
     const { clusterId, index, timeMs } = snapshot.info;
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId) throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
-    this.#owner ??= getSnapshotOwner(snapshot);
+    this.#snapshotMachineName ??= getSnapshotOwner(snapshot);
     const snapshotState = new BackupReplay(snapshot, this.#machine);
     const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
     const replayedHash = replayedState?.computeFullHash();
     if (replayedState !== undefined && replayedHash !== undefined) {
       if (snapshotState.computeFullHash() !== replayedHash) {
-        // Unless a node's hash has confirmed the replayed state, it may be the wrong one of the two.
+        // Either the snapshot or the replay is wrong. Keep the replay only if a node's hash has confirmed it.
         if (!replayedState.isHashVerified) this.#replay = undefined;
         throw createDamagedFileError(file, 'has another state than the entries before it lead to');
       }
@@ -147,7 +148,7 @@ class BackupVerifier {
     this.#replay = snapshotState;
   }
 
-  /** Extends the last restorable range. Call it only once the state has matched a hash, or no hash follows. */
+  /** Extends the last restorable range to the replayed index. Call it only if no later hash can refute that state. */
   #extendLastRange(): void {
     const [range, info] = [this.#ranges.at(-1), this.#replay?.info];
     if (range !== undefined && info !== undefined && info.index > range.to.index)

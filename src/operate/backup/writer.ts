@@ -1,5 +1,5 @@
-// Writes a continuous backup. The resume point is the last saved log position. The `tail` is the last timestamped
-// entry and all entries after it: a cluster whose log has the same tail has the same history.
+// Writes a continuous backup. The resume point is the last saved log position. Its `tail` is the last timestamped
+// entry and all later entries. Timestamps differ between histories, so a log with the same tail has the same history.
 
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -58,7 +58,7 @@ export class BackupWriter {
     });
   }
 
-  /** Another process may have continued the backup. Throws `configuration` if it has another cluster id. */
+  /** Adopts the progress of another backup process. Throws `configuration` if its files have another cluster id. */
   async #reloadAndCheckResumePoint(): Promise<void> {
     this.throwIfDirectoryGone();
     const backup = await listBackup(this.#dir);
@@ -114,8 +114,8 @@ export class BackupWriter {
   }
 
   /**
-   * Whether an idle cluster still has no new entries. This avoids comparing histories if that is expensive: if the
-   * tail is large, or empty so that a snapshot would be needed. Otherwise always false.
+   * Whether an idle cluster still has no new entries. This shortcut avoids an expensive history check: a large tail
+   * would be refetched, and an empty one would need a snapshot. For a small tail, it always returns false.
    */
   async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
     const isComparisonCheap = resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
@@ -139,7 +139,7 @@ export class BackupWriter {
     });
     const { clusterId, index, term } = snapshot;
     const { entriesFiles, gaps, startMarkers } = await listBackup(this.#dir);
-    // Start the gap after the highest saved entry, so that an earlier lost file is not recorded as a gap.
+    // A gap marks entries that were never saved. Start it after the highest saved entry, so that it hides no lost file.
     const gapStartIndex =
       1 + [...entriesFiles, ...gaps].reduce((max, { last }) => Math.max(max, last), startMarkers.at(-1)?.index ?? 0);
     if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));

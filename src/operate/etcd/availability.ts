@@ -25,7 +25,7 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const disconnectedFollowers = servingVoters.filter(
     (member) => member.isMissingPeerTraffic && member !== observation.leader,
   );
-  // Disconnected followers cannot vote for each other: exclude all but one of them, but at least one.
+  // Disconnected followers cannot vote for each other, so only one of several counts. A single one does not count.
   const excludedCount = disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
     voterCount,

@@ -26,7 +26,7 @@ interface HashicorpStatus {
  * returns undefined. The first conclusive response decides, because all members run the same program.
  *
  * Throws `not-permitted` if the server requires a client certificate and none was given, `unreachable` if it speaks
- * only gRPC, and `unsupported`, with their state, if only Consul, Nomad or Vault respond.
+ * only gRPC, and `unsupported` if only Consul, Nomad or Vault respond. That error describes each server's state.
  */
 export async function detectEtcd(
   urls: readonly string[],
@@ -130,7 +130,8 @@ async function probeHashicorpServer(
   const unknownStateText =
     statusExchange.type === 'failed' ? `is in an unknown state: ${statusExchange.reason}` : undefined;
   if (program !== 'Vault') {
-    // Even with `-stale`, Consul lists no peers if it has had no leader since it started.
+    // `json` is the leader's address, or empty without a leader. Even with `-stale`, Consul lists no peers if it has
+    // had no leader since it started.
     const consulSubcommand = json === '' ? 'members' : 'operator raft list-peers -stale';
     const nomadCommands = program === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
     return buildStatus(

@@ -21,14 +21,14 @@ const RESPONSE_TIMEOUT_MS = 2_500;
 /** Interval between fetches of the metrics and the member list. */
 const METRICS_INTERVAL_MS = 5_000;
 
-/** Delay before a second scrape of the metrics. Disk latency and traffic between members need two scrapes. */
+/** Delay before a second reading of `/metrics`. Disk latency and peer traffic are the differences of two readings. */
 const SECOND_READING_DELAY_MS = 1_000;
 
 /** How long to wait for a new leader. An election takes one or two election timeouts (1 s each by default). */
 const ELECTION_WAIT_MS = 2_500;
 const ELECTION_POLL_MS = 500;
 
-/** The reason given when a login cannot complete, even with the right password. */
+/** Why a member withholds its status if no login has succeeded yet: etcd needs a leader to log a user in. */
 const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
 
 export interface EtcdTarget {
@@ -63,7 +63,7 @@ export class EtcdWatcher {
     if (this.#lastObservation === undefined) await this.#runFirstPoll(waitMs);
     else {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
-      // Poll the responsive members again, to see which still hear from the failed one, and who leads now.
+      // If a member has just failed, take two more readings, to see which members still hear from it and who leads.
       if (this.#hasNewProblem(this.#lastObservation)) {
         await this.#pollResponsive();
         await delay(SECOND_READING_DELAY_MS);
@@ -95,7 +95,7 @@ export class EtcdWatcher {
   async #runFirstPoll(waitMs: number): Promise<void> {
     await this.#pollAll(waitMs, 0);
     if (this.#listSuccessfulPolls().length === 0) return;
-    // Followers exchange only keep-alives, so it takes longer to see whether they hear from each other.
+    // Followers send each other only infrequent keep-alives, so checking their links needs a longer delay.
     const hasSeveralFollowers = this.#buildObservation().running.length > 2;
     await delay(hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
     await this.#pollResponsive();
@@ -166,7 +166,7 @@ export class EtcdWatcher {
     let result = await pollWithToken(token, metricsMaxAgeMs);
     if (needsLogin(result, token)) {
       await this.#login?.renew(token);
-      // A member lists the other members only after the login.
+      // A member reveals the member list only after a login, so pass a maximum age of 0 to fetch the list again.
       if (this.#login?.token !== token) result = await pollWithToken(this.#login?.token, 0);
     }
     const isLoginPending = this.#login !== undefined && this.#login.token === undefined;

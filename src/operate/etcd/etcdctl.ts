@@ -27,7 +27,10 @@ export function formatEtcdctlCommand(
   ].join(' ');
 }
 
-/** `etcdctl` will prompt for root's password. Keeps `ETCDCTL_USER` if set, because that user was not tried. */
+/**
+ * Makes the suggested commands log in as root; `etcdctl` prompts for the password. Changes nothing if `ETCDCTL_USER`
+ * is set: this program does not log in with that variable, so its user may well have enough rights.
+ */
 export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
   return options.flagsFromEnvironment.includes('user')
     ? options

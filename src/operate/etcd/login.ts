@@ -40,7 +40,7 @@ export class EtcdLogin {
    * or no member can authenticate. Throws `not-permitted` if the name or password is rejected.
    */
   async renew(rejectedToken: string | undefined): Promise<void> {
-    // Already renewed. All members reject the old token at once, but one login is enough.
+    // Another caller has already renewed it: requests to all members fail together, but one login is enough.
     if (this.#token !== rejectedToken) return;
     if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptAtMs >= RETRY_INTERVAL_MS) {
       this.#lastAttemptAtMs = performance.now();

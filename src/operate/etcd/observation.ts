@@ -13,7 +13,7 @@ import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */
 export interface DataHash {
-  /** Rises whenever the data may have changed. Only hashes of the same generation and revision are comparable. */
+  /** Our count of possible data changes, not etcd's. Only hashes of the same generation and revision are comparable. */
   readonly generation: number;
   readonly revision?: string;
   /** Undefined if the member did not return the hash in time. */
@@ -30,7 +30,7 @@ export interface MemberPollResult {
   /** Why the address does not respond. */
   readonly failure?: ProbeFailure | undefined;
   readonly status?: EtcdStatus | undefined;
-  /** Why the member responded but withheld its status, as a clause. */
+  /** Why the member responded but withheld its status, as a lowercase clause for use in a message. */
   readonly refusal?: string | undefined;
   readonly members?: readonly ListedMember[] | undefined;
   /** Alarms from `/health`, for members that withhold their status. */
@@ -120,7 +120,7 @@ export interface EtcdObservation {
   readonly otherClusterResults: readonly MemberPollResult[];
 }
 
-/** For this long after a member's last response, traffic that its peers report may predate its exit. */
+/** If a member stops responding, its peers' metrics may still show its earlier traffic for this long. */
 const STALE_TRAFFIC_WINDOW_MS = 10_000;
 
 export function buildEtcdObservation(pollResults: readonly MemberPollResult[], atMs: number): EtcdObservation {
@@ -308,7 +308,7 @@ function hasLostLeadership(
   members: readonly EtcdMember[],
 ): boolean {
   if (reported === null) return false;
-  // Also check the leader's own connections: one direction is enough for it to keep leading.
+  // `isConnected` is the peers' view. Check the leader's view too: a connection in either direction keeps it leading.
   const isIsolated = isConnected === false && getActivePeerSamples(pollResult).every(({ value }) => value === 0);
   return reported.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
 }

@@ -87,7 +87,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
       leaderCommitIndex === null || commitIndex === null ? null : Math.max(0, leaderCommitIndex - commitIndex),
     lagMs: null,
     lastContactMs: null,
-    // Each latency is the upper bound of the histogram bucket that contains the quantile.
+    // Each latency is the upper bound (`[1]`) of the histogram bucket that contains the quantile.
     diskP50Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.5)?.[1]),
     diskP99Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.99)?.[1]),
     roundTripMs: member === leader ? null : toFiniteOrNull(findMedianRoundTripBucket(leader, member)?.[1]),

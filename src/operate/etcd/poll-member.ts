@@ -20,7 +20,7 @@ export interface PollMemberOptions {
   readonly token?: string | undefined;
   /** Metrics younger than this are reused, because fetching them costs a member ten times as much as its status. */
   readonly metricsMaxAgeMs: number;
-  /** While a `CORRUPT` alarm is active, each member's data hash is fetched once per value of this counter. */
+  /** Increases when the members' data may have changed. During a `CORRUPT` alarm, their hashes are then refetched. */
   readonly hashGeneration: number;
 }
 
@@ -74,7 +74,7 @@ export async function pollMember(
   };
 }
 
-/** Whether the member requires a login or a new token, and has a leader, without which a login fails. */
+/** Whether the member requires a login or a new token. False while it has no leader, because a login would fail. */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
   const isLoginRequired = refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
   return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
@@ -113,7 +113,7 @@ function parseDataHash(body: Uint8Array): Omit<DataHash, 'generation'> {
   };
 }
 
-/** The `Date` header has a resolution of one second, so this assumes the middle of it, with 500 ms more error. */
+/** The `Date` header is rounded down to a second, so add 500 ms to the time and to its margin of error. */
 function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): MemberPollResult['clock'] {
   const serverTimeMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(serverTimeMs)) return undefined;

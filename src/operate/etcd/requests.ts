@@ -12,9 +12,9 @@ const KIB = 1024;
 
 /**
  * Every request sent to a member, apart from the login. None appends to the member's log; a test compares the log
- * before and after. Check any new request in the same way, because an endpoint's name does not show it: `POST
- * /v3/maintenance/alarm` and `POST /v3/auth/status` do append, and the latter crashes all 3.4 members of a cluster
- * that is being upgraded.
+ * before and after. Check any new request in the same way, because an endpoint that looks read-only may append an
+ * entry. `POST /v3/maintenance/alarm` and `POST /v3/auth/status` both do, and the latter crashes all 3.4 members of a
+ * cluster that is being upgraded.
  */
 export const ETCD_REQUESTS = {
   version: { method: 'GET', path: '/version', bytesMax: 64 * KIB },
@@ -24,7 +24,7 @@ export const ETCD_REQUESTS = {
   // Reports alarms without a login, and does not wait for an election.
   health: { method: 'GET', path: '/health?serializable=true', bytesMax: 64 * KIB },
   metrics: { method: 'GET', path: '/metrics', bytesMax: 8 * 1024 * KIB },
-  // Reads the entire database, so it is sent only once members are known to differ.
+  // Reads the entire database, so it is sent only after an alarm reports that the members' data differs.
   hash: { method: 'POST', path: '/v3/maintenance/hash', body: '{}', bytesMax: 64 * KIB },
 } as const satisfies Record<string, MemberRequest>;
 

@@ -41,8 +41,8 @@ export function hasHeardFromPeer(
 }
 
 /**
- * Whether a member receives fewer keep-alives than its peers send. Followers have no other traffic with each other.
- * False until every peer has run long enough to tell.
+ * Whether a member receives fewer keep-alives than its peers send. This reveals a broken link between followers,
+ * which exchange nothing else. False unless every peer has been running for the whole measurement.
  */
 export function isMissingKeepAlives(
   readings: readonly MetricsReading[],
@@ -63,7 +63,7 @@ export function hasNoPeerTraffic(readings: readonly MetricsReading[]): boolean {
   return measureReceivedBytes(readings, '0', KEEP_ALIVE_INTERVAL_MS + JITTER_MS)?.bytes === 0;
 }
 
-/** Whether a member has responded without a restart since `sinceMs`. A failed poll discards its readings. */
+/** Whether a member has been up since `sinceMs`. A member that fails a poll loses its earlier `readings`. */
 function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): boolean {
   // Allow 500 ms, because the members are not all scraped at the same instant.
   const readingAtStart = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);

@@ -102,7 +102,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   };
 }
 
-/** Merges the nodes' per-second metrics. A second is null if its leader has since exited, losing its metrics. */
+/** Merges the nodes' per-second metrics. A write rate is null if the node that led then has exited and so lost it. */
 function buildRecentHistory(
   nodes: readonly ObservedNode[],
   { atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>,

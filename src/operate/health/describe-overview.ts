@@ -14,7 +14,7 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
   return node === undefined ? id : getNodeLabel(node);
 }
 
-/** Labels a node with its role, or with its state if it is not running. A majority follows `leaderId`. */
+/** Labels a node with its role, or with its state if it is not running. `leaderId` is the leader with a quorum. */
 export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;
   if (part === 'removed') return part;

@@ -46,8 +46,8 @@ export function canTransferLeadership(observation: Observation): boolean {
 }
 
 /**
- * Lists the voters that could lead. Only a healthy voter that follows the leader qualifies, because only it has all
- * committed entries. A running voter that is cut off from the leader can still vote for one.
+ * Lists the voters that could lead. Only healthy voters that follow the leader qualify, because only they have all
+ * committed entries. A running voter that is cut off from the leader cannot lead, but still counts as a supporter.
  */
 export function listPotentialLeaders(observation: Observation): readonly PotentialLeader[] {
   const { leader, nodes } = observation;

@@ -7,7 +7,7 @@ import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import { hasProbeFailure, NO_RESPONSE_FAILURES } from './observation.ts';
 import type { Problem } from './overview.ts';
 
-/** Finds one kind of problem. `explained` holds the nodes that earlier rules have reported: possible causes. */
+/** Finds one kind of problem. `explained` holds the nodes that earlier rules reported, to avoid duplicate findings. */
 export type HealthRule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
 
 /** A problem as a rule returns it, before formatting. The best suggestion comes first. */
@@ -17,9 +17,9 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 }
 
 /**
- * A next step for the user: a text that is shown as it is, or the arguments of a `raft` command that needs a local
- * cluster. Other clusters get `fallbackText`. `authorityArgs` are followed by the directory of the cluster's
- * certificate authority.
+ * A next step for the user: a text that is shown as it is, or the arguments of a `raft` command. `localClusterArgs`
+ * need a local cluster. `authorityArgs` need the directory of the certificate authority, which is appended to them.
+ * If the cluster is not local or that directory is unknown, respectively, `fallbackText` is shown instead.
  */
 export type Suggestion =
   | string
@@ -38,7 +38,7 @@ export function findDenial(failure: ProbeFailure | undefined): Denial | undefine
 /** Suggests how to bring back unresponsive nodes, most useful first. */
 export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const paused = nodes.filter(({ state }) => state === 'paused');
-  // These nodes come with their own suggestions: a restart would fail with the same error.
+  // If a node's failure has suggestions of its own, show those instead: a restart would fail with the same error.
   const withOwnSuggestions = nodes.filter(({ probeFailure }) => (probeFailure?.suggestions ?? []).length > 0);
   const others = nodes.filter(
     (node) => !paused.includes(node) && !withOwnSuggestions.includes(node) && node.state !== 'starting',

@@ -14,7 +14,8 @@ export interface Leadership extends TimeSpan {
 
 /**
  * Derives the leadership periods from cluster events, oldest first. A period ends when the leader steps down, another
- * leader is elected, or its successor (any node, if there is no successor yet) loses contact with it.
+ * leader is elected, or the node that becomes the next leader loses contact with the current one. If no later leader
+ * is known, the period ends when any node loses contact.
  */
 export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
   // A `role` event with a term is an election. Without one, the node stepped down or lost contact with its leader.

@@ -16,7 +16,7 @@ export function canReach(from: ObservedNode, to: ObservedNode): boolean | undefi
 
 /**
  * Whether `receiver` accepts messages from `sender`, and so can vote for it; undefined if unknown, as for `canReach`.
- * A node accepts nothing from a new process until it can connect back to it.
+ * A receiver rejects messages from a newly started sender until the receiver can connect back to the sender.
  */
 export function isAcceptedBy(sender: ObservedNode, receiver: ObservedNode): boolean | undefined {
   return isLinkUp(sender, receiver, 'acceptedMs');
@@ -51,6 +51,7 @@ function isLinkUp(
 /** Whether a node has run long enough since its start or last pause for its peers to have heard from it. */
 export function hasRunLongEnough({ report }: ObservedNode): boolean {
   if (report === null) return true;
+  // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. Old releases report no links.
   const { links, uptimeMs } = report.stats;
   return Math.max(...(links?.map(({ greetedForMs }) => greetedForMs) ?? [uptimeMs])) >= LINK_TIMEOUT_MS;
 }

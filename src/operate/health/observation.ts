@@ -38,7 +38,7 @@ export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
   /** The cause, as a clause to embed in a sentence about the node. */
   readonly reason: string;
-  /** Why access was denied, for `forbidden`. Read it with `findDenial`: releases up to 0.2.0 send none. */
+  /** Why access was denied, if `type` is `forbidden`. Releases up to 0.2.0 omit it, so read it with `findDenial`. */
   readonly denial?: Denial;
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
@@ -141,7 +141,7 @@ export interface ObservationContext
   readonly clusterId?: string | undefined;
 }
 
-/** Matches unresponsive addresses to members through the configurations that other nodes report. */
+/** Builds the observation of a poll. The configurations that nodes report identify the unresponsive addresses. */
 export function buildObservation(
   results: readonly ProbeResult[],
   context: ObservationContext,
@@ -227,8 +227,8 @@ function sortConfiguredAddressFirst(results: readonly ProbeResult[]): readonly P
 }
 
 /**
- * Turns a response into a failure if it came from another member's address and the same process also responds at its
- * own configured address. That happens if this host resolves both host names to one node.
+ * Turns the response at member A's address into a failure if member B sent it, and B's process also responds at B's
+ * address. That happens if this host resolves both host names to one node.
  */
 function rejectMisroutedResults(
   results: readonly ProbeResult[],
@@ -251,9 +251,9 @@ function rejectMisroutedResults(
 }
 
 /**
- * Whether a node without a report may be healthy and merely unreachable from this host. False if a peer probe has
- * failed too, because that is more recent than the leader's view of the node. True if its certificate is rejected,
- * because it keeps its existing connections.
+ * Whether a node without a report may be healthy and merely unreachable from this host. Such a node counts as a
+ * follower if the leader hears from it. A failed peer probe rules this out, because it is newer than the leader's view.
+ * A rejected certificate (`forbidden`) does not, because the node keeps its existing connections.
  */
 function mayBeOnlyOutOfReach(node: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
   if (isRunning(node)) return false;
@@ -272,7 +272,7 @@ function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[]
   return (leaderContact?.lastContactMs ?? 0) < HEARTBEAT_TIMEOUT_MS ? [status] : [{ ...status, leaderId: null }];
 }
 
-/** Followers keep naming a leader for a while after its process has exited, so check its state too. */
+/** Whether an unresponsive node may still be running. Followers name a leader for a while after it has exited. */
 function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }
@@ -322,7 +322,7 @@ export function classifyNodeState(
   switch (probeFailure.type) {
     case 'refused':
       return 'stopped';
-    // For these failures, the node itself may be running elsewhere or belong to the other cluster.
+    // These failures do not prove that the node has stopped: it may be running at another address, for example.
     case 'stranger':
     case 'foreign':
     case 'forbidden':

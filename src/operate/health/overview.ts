@@ -13,7 +13,7 @@ export interface ClusterOverview {
   readonly leaderForMs: number | null;
   /** Shorthand for `writes === 'accepted'`. */
   readonly canWrite: boolean;
-  /** Whether writes are possible. `unknown` if the nodes that could show it do not respond to this host. */
+  /** Whether writes are possible. `unknown` if that depends on nodes that do not respond to this host. */
   readonly writes: 'accepted' | 'refused' | 'unknown';
   /** Whether enough voters are running and connected to elect a leader. */
   readonly canElect: boolean;
@@ -108,7 +108,7 @@ export interface UpgradeProgress {
   readonly levelMax: number | null;
   /** Names of the members that keep the cluster below `levelMax`: they run an older version or do not respond. */
   readonly heldBackBy: readonly string[];
-  /** The commands of a defined machine that only some members have, and the names of the others. Absent if none. */
+  /** Each command of a defined machine that some members lack, with the names of those members. Absent if none. */
   readonly missingCommands?: readonly { readonly command: string; readonly nodes: readonly string[] }[];
 }
 
@@ -157,7 +157,7 @@ export type ProblemCode =
   | 'not-added'
   | 'states-differ'
   | 'machines-differ'
-  // A member runs an unnamed state machine, which may or may not be that of the others.
+  // A member's state machine has no name, so it cannot be compared with those of the other members.
   | 'machine-unnamed'
   | 'clock-differs'
   | 'certificate-expires'

@@ -16,6 +16,7 @@ const PROBERS_PER_NODE_MAX = 2;
 export function planPeerProbes(observation: Observation): readonly PeerProbeRequest[] {
   const { leader } = observation;
   const members = listMemberNodes(observation);
+  // `probeFailure` is set if this host could not fetch the node's report itself.
   const responding = members.filter(({ probeFailure }) => probeFailure === undefined);
   if (!hasKnownLeader(observation))
     return responding.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));

@@ -80,7 +80,7 @@ function describeVersions({ nodes, upgrade, leader }: UpgradeOverview): readonly
     return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }
   return [
-    // All members support the new level: after an upgrade, or if a new cluster's first leader failed early.
+    // All members support a higher level. This happens after an upgrade, or if a cluster's first leader failed early.
     `${versionText}. Its new features are still off:`,
     '  raft upgrade finish   # turns them on; cannot be undone',
   ];

@@ -13,13 +13,13 @@ function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observatio
   const acceptsCandidate = isAcceptedBy(candidate, voter);
   if (acceptsCandidate === undefined)
     return mayReach(candidate, voter, observation) && mayReach(voter, candidate, observation);
-  // The voter's acceptance is stale if the link was blocked a moment ago, so also check the probes.
+  // The voter may still report that it accepts the candidate's messages just after the link broke, so check the link.
   return acceptsCandidate && mayReach(candidate, voter, observation);
 }
 
 /**
- * Whether `from` can reach `to`; true if nothing shows otherwise. A peer probe (a test request from one to the other)
- * decides, if there is one.
+ * Whether `from` can reach `to`; true if nothing shows otherwise. If `from` has probed `to` with a test request,
+ * the result of that probe decides.
  *
  * Nodes of releases up to 0.1.0 do not report links, so their last contact with `to` is used. That is meaningful only
  * after a while without a leader, because a follower hears only from the leader.
@@ -52,7 +52,7 @@ export function hasLostData({ report }: ObservedNode): boolean {
   return report !== null && (report.status.isOutdated || report.status.members.length === 0);
 }
 
-/** Groups the voters by the candidate that reaches them. Returns the first majority, or else the largest group. */
+/** Lists the voters that each candidate reaches. Returns the first group that is a majority, or else the largest. */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
   const members = observation.membershipSource?.members ?? [];
   const isVoter = (node: ObservedNode) => members.some(({ id, part }) => id === node.id && part !== 'learner');
@@ -65,7 +65,7 @@ export function isMajority(group: readonly ObservedNode[], members: readonly Mem
   return findVoterSetWithoutQuorum(members, ({ id }) => group.some((node) => node.id === id)) === undefined;
 }
 
-/** A joint configuration (§6) needs a majority of both C_old and C_new. Returns the one in which too few count. */
+/** A joint configuration (§6) needs a majority of both C_old and C_new. Returns the first set without a majority. */
 export function findVoterSetWithoutQuorum(
   members: readonly MemberStatus[],
   isCounted: (voter: MemberStatus) => boolean,

@@ -54,7 +54,7 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   );
 }
 
-/** Throws `already-running` if another command was first; `not-permitted` or `cannot-create` if writing fails. */
+/** Throws `already-running` if the cluster already exists, and `not-permitted` or `cannot-create` if writing fails. */
 export async function createCluster(directory: string, plan: ClusterPlan): Promise<Cluster> {
   const cluster = buildCluster(resolve(directory), plan);
   try {

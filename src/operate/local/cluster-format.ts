@@ -17,7 +17,7 @@ export interface Cluster {
   readonly clusterId: string;
   /** The name of the state machine that the nodes run. */
   readonly machine: string;
-  /** The absolute path of the file that the nodes load it from. Undefined for a built-in one. */
+  /** The absolute path of the state machine's source file. Undefined for a built-in machine. */
   readonly machineFile?: string | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as

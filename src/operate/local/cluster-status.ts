@@ -39,7 +39,7 @@ export async function readLocalClusterStatus(
   return { dir: cluster.dir, nodes: rows.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
 }
 
-/** Returns two lines: that the named nodes were removed, and the command that drops them from the cluster directory. */
+/** Returns a notice that the named nodes were removed, and the command that drops them from the cluster directory. */
 export function renderRemovedNodes(names: readonly string[], dir: string): readonly string[] {
   if (names.length === 0) return [];
   return [

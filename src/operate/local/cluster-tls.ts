@@ -17,7 +17,7 @@ export function getLocalCertificatePath({ dir }: Pick<Cluster, 'dir'>, { id }: P
   return join(dir, TLS_DIR, `node-${id}.pem`);
 }
 
-/** If the cluster uses TLS, issues any missing certificates and returns it with its admin credentials. */
+/** If the cluster uses TLS, issues any missing certificates and adds the admin credentials to the result. */
 export async function ensureClusterCredentials(cluster: Cluster): Promise<Cluster> {
   if (!cluster.nodes.some(isTlsNode)) return cluster;
   await issueMissingCertificates(cluster);

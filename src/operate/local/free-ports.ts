@@ -5,7 +5,7 @@ import { createListenError } from '../../net/http/listen-error.ts';
 const HOST = '127.0.0.1';
 export const PORT_MAX = 65_535;
 
-/** Below the ephemeral ports, or an outgoing connection could take a stopped node's port. `end` is exclusive. */
+/** Lies below the ephemeral ports, so that no outgoing connection takes a stopped node's port. `end` is exclusive. */
 const PORT_RANGE = { start: 10_240, end: 32_768 } as const;
 
 /** Whether a loopback port is currently free. Throws on any listen error other than `EADDRINUSE`. */

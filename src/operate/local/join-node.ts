@@ -42,6 +42,7 @@ export async function startAndJoin(cluster: Cluster, node: ClusterNode, options:
     const [child] = await launchNodes(cluster, [node], 'detached');
     if (child !== undefined) await waitForMembership(cluster, child, options);
   } finally {
+    // Record whether the node now has data, so that an empty directory later counts as data loss.
     await markEstablished(cluster);
   }
 }
@@ -52,11 +53,11 @@ async function waitForMembership(
   { joins, timeoutMs, withProgress }: JoinOptions,
 ): Promise<void> {
   const hasJoined = async (): Promise<boolean> => {
-    const { leader } = await fetchClusterView(toTargetCluster(cluster), 0);
+    const { leader } = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
     const memberRole = leader?.members.find(({ id }) => id === child.node.id)?.part;
     return memberRole === joins && leader?.configuration.phase === 'stable';
   };
-  const view = await fetchClusterView(toTargetCluster(cluster), 0);
+  const view = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
   using client = createClient(toTargetCluster(cluster));
   await withProgress(client, view, () => waitForJoin(child, hasJoined, timeoutMs));
 }

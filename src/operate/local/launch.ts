@@ -17,7 +17,7 @@ import { STOP_GRACE_MS } from './stop-nodes.ts';
 export type LaunchMode =
   /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
-  /** The node keeps running when the command exits, even under `raft lock`, which stops other descendants. */
+  /** The node outlives the command. It also outlives a parent `raft lock`, which stops its other descendants. */
   | 'detached';
 
 /** How a process exited. Either `code` or `signal` is defined. */

@@ -33,7 +33,7 @@ export function prefixWithNpxIfNeeded(text: string): string {
   return isStartedByNpx ? text.replaceAll(PROGRAM_NAME_PATTERN, 'npx raft ') : text;
 }
 
-/** Returns ` --dir DIR`, unless it is the default directory and `RAFT_SERVER`, which would win, is not set. */
+/** Returns ` --dir DIR`. The default directory needs no flag, unless `RAFT_SERVER` is set and would override it. */
 export function formatDirFlagIfNeeded(dir: string): string {
   const isDefault = dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '';
   return isDefault ? '' : formatDirFlag(dir);

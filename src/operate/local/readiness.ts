@@ -33,8 +33,8 @@ export interface ReadyCluster {
 }
 
 /**
- * Waits until newly launched nodes agree on a leader. If the cluster has run before (`established`), a minority may
- * fail to start or to follow; `onFailure` is called for each.
+ * Waits until newly launched nodes agree on a leader. If all of them have run before (`established`), a minority may
+ * fail to start or to follow the leader. `onFailure` is called for each such node.
  */
 export async function waitForLeader(
   children: readonly LaunchedNode[],
@@ -129,7 +129,7 @@ async function pollStartup<T>(
 
 interface ChildStatus {
   readonly child: LaunchedNode;
-  /** Undefined without a response from the child's own pid: another command's node may have taken the port. */
+  /** Undefined unless the child itself responded. Its pid is checked, because another node may have taken the port. */
   readonly status: NodeStatus | undefined;
   /** The error if the node and this command do not accept each other's certificates. */
   readonly certificateError: RaftError | undefined;

@@ -81,7 +81,7 @@ function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopP
 async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, timeoutMs: number): Promise<void> {
   let targetIndex: number | undefined;
   const check = async () => {
-    targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), 0)).leader?.commitIndex;
+    targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0)).leader?.commitIndex;
     const [status] = await fetchNodeStatuses([url], cluster);
     return (targetIndex !== undefined && status?.leaderId != null && status.lastApplied >= targetIndex) || undefined;
   };

@@ -32,6 +32,7 @@ export class ClusterEventHistory {
 
   /** Records what only an observer can see: a node went down, was paused, or stopped or resumed responding. */
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
+    // `findLaneNode` matches a node by its id, or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode === undefined || previousNode.state === node.state) return;
     const message = describeStateChange(previousNode, node);

@@ -31,7 +31,7 @@ import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 
-/** A slower node counts as unresponsive. While a request is pending, the node's previous response is used. */
+/** A node that takes longer than this to respond counts as unresponsive. Until then, its previous response is used. */
 const RESPONSE_TIMEOUT_MS = 2_500;
 
 /** The first poll waits for every response. */
@@ -162,7 +162,7 @@ class NativeClusterPoller implements ClusterPoller {
 
   async #buildDirectView(): Promise<DirectView> {
     const { localCluster, clusterId } = this.#options;
-    // Flag responses whose refresh is pending: the node may have just been paused or partitioned.
+    // Mark a response as late if a newer request is still pending: the node may have just been paused or partitioned.
     const responses = this.#responses.listWithLateFlag();
     // The links that the user has blocked to simulate a partition.
     const userCuts = localCluster === undefined ? [] : (await readLinkFaults(localCluster)).cuts;

@@ -4,7 +4,7 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { NodeFailure } from './failures.ts';
 import { type LeadershipPeriod, NOTICEABLE_GAP_MS, overlaps, type WriteInterruptions } from './interruptions.ts';
 
-/** An interval between two leaders or, if both are undefined, one in which a sitting leader refused writes. */
+/** An interval without a leader. If both fields are undefined, the cluster had a leader but refused writes. */
 export interface ServiceGap extends TimeSpan {
   /** Undefined if the gap does not start with the loss of a leader. */
   readonly previousLeader: LeadershipPeriod | undefined;

@@ -104,13 +104,16 @@ function findOutages({ name, periods }: Lane, leaderships: readonly LeadershipPe
   });
 }
 
-/** Shorter losses are ignored: an election between two polls looks like a loss of contact since the first. */
+/** Shorter losses of contact are ignored: an election between two polls looks like a loss since the earlier poll. */
 const CONTACT_LOSS_MS_MIN = 2_000;
 
 /** Allowance for nodes reporting a new leader at slightly different times. */
 const LEADER_REPORT_LAG_MS = 1_000;
 
-/** Whether one leadership covers over half of the interval or, if there are several, outlasts an election. */
+/**
+ * Whether the cluster had a leader in the interval. A single leadership must cover over half of the interval. Of
+ * several leaderships, one must overlap the interval for longer than an election takes.
+ */
 function hadLeaderDuring(leaderships: readonly LeadershipPeriod[], { fromMs, toMs }: TimeSpan): boolean {
   const overlapping = leaderships.filter(
     (leadership) => leadership.fromMs <= toMs + LEADER_REPORT_LAG_MS && leadership.toMs >= fromMs,
@@ -124,7 +127,7 @@ function hadLeaderDuring(leaderships: readonly LeadershipPeriod[], { fromMs, toM
 
 /** Nodes form one failure if they fail within this window and recover within `RECOVERY_WINDOW_MS`. */
 const FAILURE_WINDOW_MS = 1_000;
-/** Longer, because simultaneous recoveries may be seen one poll apart. */
+/** This window is longer, because simultaneous recoveries may be seen one poll apart. */
 const RECOVERY_WINDOW_MS = 2_000;
 
 function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailure[] {

@@ -23,13 +23,13 @@ export const NOTICEABLE_GAP_MS = 100;
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
-/** Uses the lanes (each node's history) for precise leaderless times, which overviews only sample once per poll. */
+/** Takes the leaderless times from the lanes (each node's history), because overviews are only one sample per poll. */
 export function findWriteInterruptions(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
 ): WriteInterruptions {
   const leaderships = findLeadershipPeriods(lanes);
-  // A short unknown span follows every leader failure, while the other nodes still follow the old leader.
+  // Ignore short unknown spans: every leader failure causes one, until the other nodes stop following the old leader.
   const unknownSpans = findUnknownSpans(overviews).filter(({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX);
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
@@ -56,7 +56,7 @@ function findLeaderlessSpans(
     .filter(({ fromMs, toMs }) => toMs > fromMs);
 }
 
-/** Returns a span for each overview in which writes were refused. It lasts until the next overview or the next leader. */
+/** Returns a span for each overview that shows refused writes. The span ends at the next overview or leader. */
 function findRefusedSpans(
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],

@@ -4,7 +4,10 @@ import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
-/** Builds each node's periods and the write throughput from the first overview on, corrected with hindsight. */
+/**
+ * Builds the timeline of a recording: a lane for each node, with the periods that it spent in each phase, and the write
+ * throughput. Unlike the live timeline, it uses later overviews to correct when each outage started.
+ */
 export function buildRecordedTimeline(
   intervalMs: number,
   overviews: readonly ClusterOverview[],

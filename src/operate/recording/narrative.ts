@@ -1,5 +1,6 @@
 // Turns a recording into a plain-language account of what happened: failures, leader changes and their effect on
-// writes. The inputs are overviews (the cluster's state at each poll) and lanes (each node's history of phases).
+// writes. The inputs are overviews (the cluster's state at each poll) and lanes (one per node: the periods
+// in which it was in each phase, such as leader, follower or down).
 
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
@@ -96,7 +97,7 @@ function findServiceGaps(
   ];
 }
 
-/** Whether both start at about the same time, and the leader or at least half of the nodes failed. */
+/** A failure explains a gap that starts at about the same time, if the leader or at least half of the nodes failed. */
 function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): boolean {
   const { fromMs, toMs, previousLeader, nextLeader } = gap;
   const { names } = failure;

@@ -81,7 +81,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
       : [installingSnapshotPath];
   const { path, info } = await findNewestIntactSnapshot(snapshotPaths);
   const snapshotIndex = BigInt(info?.index ?? 0);
-  const { logEnd, truncatedThrough, damage, ...logContent } = await readLogContent(location, info);
+  const { logEnd, maybeAcknowledgedThrough, damage, ...logContent } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
   const hardState = await tryReadAndDecode(join(directory, STATE_FILE), decodeHardState);
   const describeMissingData = () => {
@@ -95,7 +95,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     name,
     directory,
     identity,
-    // Damage that hides the name must not keep the other survivors from being compared.
+    // Damage can make the machine's name unreadable. Ignore that error, so that the survivors can still be compared.
     machine: await readMachineName(directory, path, location).catch(() => undefined),
     location,
     ...logContent,
@@ -106,7 +106,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     damage: damage ?? describeMissingData(),
     state: hardState && {
       ...hardState,
-      abstainThrough: logIndex(Math.max(hardState.abstainThrough, Number(truncatedThrough))),
+      abstainThrough: logIndex(Math.max(hardState.abstainThrough, Number(maybeAcknowledgedThrough))),
     },
     ...(await readPeersAndOutdatedMarker(directory, identity)),
   };
@@ -123,6 +123,7 @@ async function readMachineName(
   if (snapshot !== undefined) return getSnapshotOwner(snapshot);
   for await (const { item } of location === undefined ? [] : readLog(location)) {
     const payload = item.type === 'problem' ? undefined : decodePayload(item.frame.command);
+    // Only a defined machine names itself in the log: in its first command, an enablement, which has no session.
     if (payload?.kind === 'session') break;
     if (payload?.kind === 'command') return findLogOwner(payload.command);
   }
@@ -164,7 +165,7 @@ interface LogContent
   /** The last index of the log itself, ignoring the snapshot. */
   readonly logEnd: bigint;
   /** The last index of the torn tail, if that tail may have been acknowledged; otherwise 0. */
-  readonly truncatedThrough: bigint;
+  readonly maybeAcknowledgedThrough: bigint;
 }
 
 /** Reads the combined content of a snapshot and a log. A torn tail is left out, including any intact entries in it. */
@@ -175,14 +176,14 @@ async function readLogContent(
   let [lastIndex, lastTerm] = [BigInt(snapshotInfo?.index ?? 0), BigInt(snapshotInfo?.term ?? 0)];
   const configurations = snapshotInfo === undefined ? [] : [snapshotInfo.configuration];
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
-  let truncatedThrough = 0n;
+  let maybeAcknowledgedThrough = 0n;
   let readableThrough = lastIndex;
   let isInTornTail = false;
   let damage: string | undefined;
   const terms = snapshotInfo === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
   const onScanned = ({ tornTail }: ScanResult) => {
     if (tornTail?.maybeAcknowledged === true && damage === undefined)
-      truncatedThrough = tornTail.lastIndex ?? logEnd + 1n;
+      maybeAcknowledgedThrough = tornTail.lastIndex ?? logEnd + 1n;
   };
   for await (const { item } of location === undefined ? [] : readLog(location, { onScanned })) {
     if (item.type === 'problem') {
@@ -200,7 +201,7 @@ async function readLogContent(
     const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
-  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, truncatedThrough };
+  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, maybeAcknowledgedThrough };
 }
 
 /** Reads and decodes a small file. Returns undefined if it is missing or damaged. */

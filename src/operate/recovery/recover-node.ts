@@ -21,7 +21,7 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   await rm(stagingDir, { recursive: true, force: true });
   await makeDirectories(stagingDir);
   await bootstrapFromSurvivor({ survivor, targetDir: stagingDir, url, clusterId });
-  const startupSettings = (await readStartupSettings(directory)) ?? buildMachineSettings(survivor, url);
+  const startupSettings = (await readStartupSettings(directory)) ?? rebuildLostSettings(survivor, url);
   const oldDataDir = await moveDataAside(directory, identity.id, {
     startup: startupSettings && { ...startupSettings, join: undefined },
   });
@@ -33,8 +33,11 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   return oldDataDir;
 }
 
-/** Replaces lost settings of a defined machine. Without a snapshot, only they keep the key-value store off its log. */
-function buildMachineSettings({ identity: { id, name }, machine }: Survivor, url: string): StartupSettings | undefined {
+/**
+ * Rebuilds the lost startup settings of a node that runs a defined machine. With neither settings nor a snapshot to
+ * name its machine, the node could start as a key-value store and apply the other machine's log.
+ */
+function rebuildLostSettings({ identity: { id, name }, machine }: Survivor, url: string): StartupSettings | undefined {
   if (machine === undefined || !isDefinedName(machine)) return undefined;
   const { electionTimeoutMsMin: electionTimeoutMs, heartbeatMs } = DEFAULT_TIMING;
   return { id, name, machine, listen: toHostPort(url), electionTimeoutMs, heartbeatMs };

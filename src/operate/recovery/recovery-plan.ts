@@ -16,13 +16,13 @@ export interface RecoveryPlan {
    * been committed, and committed ones may be missing.
    */
   readonly safeThrough: bigint;
-  /** The highest commit index of a trusted survivor. Above `safeThrough` if the best one may lack entries. */
+  /** The highest commit index outside `strayed`. It exceeds `safeThrough` if the best survivor may lack entries. */
   readonly committedThrough: bigint;
   /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
   /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
   readonly isMajority: boolean;
-  /** Damaged survivors that restore a majority once repaired from the best log. Empty if needless or not enough. */
+  /** Damaged survivors to repair from the best log to regain a majority. Empty if that is unneeded or insufficient. */
   readonly repairable: readonly Survivor[];
   /** Outdated survivors whose logs may have diverged. They rank last, and their commit indexes are not trusted. */
   readonly strayed: readonly Survivor[];
@@ -52,6 +52,7 @@ export async function planRecovery(
   if (fromOtherCluster !== undefined)
     throw new RaftError('configuration', `${fromOtherCluster.name} and ${first.name} belong to different clusters.`);
   const differences = await diffSurvivorLogs(rankSurvivors(survivors));
+  // If the logs conflict, suspect every outdated survivor. Otherwise suspect only those that could commit alone.
   const possiblyDiverged = survivors.filter((each) =>
     (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, survivors),
   );
@@ -79,7 +80,7 @@ export async function planRecovery(
   };
 }
 
-/** Clusters with the same initial members have the same id, also if they run different machines. */
+/** Throws if the machines differ. The cluster id does not show that, because it derives from the initial members. */
 function requireOneMachine(survivors: readonly Survivor[], givenName: string | undefined): void {
   const known = survivors.flatMap(({ name, machine }) => (machine === undefined ? [] : { name, machine }));
   const expected =

@@ -21,13 +21,14 @@ export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): 
   return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, allSurvivors);
 }
 
-/** The quorum is that of the configuration in the candidate's own log (§6). */
+/** Whether the candidate could get the votes of a quorum of the configuration in its own log (§6). */
 export function canWinElection(candidate: Survivor, votingSurvivors: readonly Survivor[]): boolean {
   const supporters = votingSurvivors.filter(
     (voter) =>
       !hasNewerLog(voter, candidate) &&
       coversTruncatedEntries(candidate, voter) &&
-      // A voter with an empty log needs a quorum of its own configuration (`isDataConfirmedFor` in the core).
+      // An empty log may mean a new disk. Such a node votes only after a quorum of its own configuration has
+      // confirmed that it lost no data (see `mustAbstain` in the core).
       (voter.lastIndex > 0n || isQuorumAmong(votingSurvivors, getSurvivorVoterGroups(voter))),
   );
   return mayCampaign(candidate, votingSurvivors) && isQuorumAmong(supporters, getSurvivorVoterGroups(candidate));
@@ -51,10 +52,11 @@ export async function canVoteAfterRepair(
   const survey = await surveyLog(survivor.location);
   await using donor = await Donor.open({ name: donorSurvivor.name, location: donorSurvivor.location, writer: 'none' });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
+  // `abstainThrough` is set if the repair would still lose entries.
   return verdict === 'repairable' && abstainThrough === undefined;
 }
 
-/** Whether an outdated node is its own sole voter, and so may have committed entries that no peer saw. */
+/** Whether an outdated node is the only voter in its own configuration, and so may have committed entries alone. */
 export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id);
 }
@@ -82,9 +84,9 @@ export function isOutdated(
   );
 }
 
-/** Whether each entry that the node may have acknowledged is still in its log, or in a possible candidate's. */
+/** Whether every entry that the node may have acknowledged is in its log, or in that of a node that may campaign. */
 function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
-  const isCandidateWithTruncatedEntries = (other: Survivor) =>
+  const isCandidateCoveringTruncation = (other: Survivor) =>
     mayCampaign(other, allSurvivors) && coversTruncatedEntries(other, survivor) && canVote(other, allSurvivors);
   // `state` is the hard state, and is undefined if it is unreadable.
   if (survivor.state === undefined || isOutdated(survivor, allSurvivors)) return false;
@@ -92,13 +94,13 @@ function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): b
   // A sole voter refuses to start after a truncation: see `restoreCore`.
   return (
     !isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id) &&
-    allSurvivors.some(isCandidateWithTruncatedEntries)
+    allSurvivors.some(isCandidateCoveringTruncation)
   );
 }
 
 /**
- * Whether the node has truncated entries that it may have acknowledged. Only a leader clears `abstainThrough`, so
- * this stays true even if the log contains those indexes again.
+ * Whether the node cut off entries that it may have acknowledged; `abstainThrough` is the last of their indexes. Only
+ * a leader clears that field, so the result stays true even if the log contains those indexes again.
  */
 function isAbstaining({ state }: Survivor): boolean {
   return (state?.abstainThrough ?? 0) > 0;
@@ -127,7 +129,7 @@ function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boo
   return [...initialIds, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/** Whether another usable node counts this survivor as a voter, but would be denied its vote for having an older log. */
+/** Whether another usable node counts `survivor` as a voter, but has an older log and so would not get its vote. */
 function mayBeBlockingElection(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return allSurvivors.some(
     (other) =>

@@ -1,7 +1,7 @@
 // Keeps a node that may have lost data from voting. Raft assumes that votes and acknowledged entries survive, which
 // is false after a disk is replaced or an old copy is restored. So peers compare a starting node's data with what
-// they remember of it, and the node abstains until a majority has confirmed that nothing is missing (`dataConfirmations` holds
-// those peers). A node that turns out to have lost data is "outdated".
+// they remember of it, and the node abstains until a majority has confirmed that nothing is missing
+// (`dataConfirmations` holds those peers). A node that turns out to have lost data is "outdated".
 
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
@@ -28,6 +28,7 @@ export function receiveDataVerdict(
   }
   // A node on its first start that is not a member yet cannot be running on an old copy of its data.
   const canBeOldCopy = !state.isFirstStart || isSelfMember(state, state.configuration);
+  // The verdict is `outdated` (an older copy of the data) or `replaced` (another data directory than expected).
   if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf)))
     return;
   state.outdatedBy = by;
@@ -62,6 +63,7 @@ export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
 
 /** Whether this node is known to have every entry that it has acknowledged. Otherwise it must not lead. */
 export function hasCompleteData(state: CoreState): boolean {
+  // `abstainThrough` is nonzero if the node truncated damaged entries that it may have acknowledged.
   return state.abstainThrough === 0 && !mustAbstain(state, state.options.id);
 }
 

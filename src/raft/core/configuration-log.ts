@@ -54,8 +54,8 @@ export function findSelfRemovalIndex(state: CoreState): LogIndex | null {
 }
 
 /**
- * Lists all members that this node may have to contact. This includes those removed by an uncommitted change, which
- * may be rolled back, and those removed by the last committed change, which must still be told.
+ * Lists all members that this node may have to contact: those of the latest committed configuration and of all later
+ * ones. A member that an uncommitted change removes is included, because the change may be rolled back.
  */
 export function listKnownMembers(state: CoreState): readonly Member[] {
   const members = new Map<NodeId, Member>();

@@ -40,14 +40,14 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
   );
   const initialConfiguration = { index: INDEX_ZERO, configuration: options.configuration };
   const allConfigurations = [initialConfiguration, ...restored.configurations];
-  const committedPosition = allConfigurations.findLastIndex(({ index }) => index <= restored.commitIndex);
+  const lastCommittedPosition = allConfigurations.findLastIndex(({ index }) => index <= restored.commitIndex);
   const state: CoreState = {
     options,
     prng,
     configuration: restored.configurations.at(-1)?.configuration ?? options.configuration,
     configurations: [
-      allConfigurations[committedPosition] ?? initialConfiguration,
-      ...allConfigurations.slice(committedPosition + 1),
+      allConfigurations[lastCommittedPosition] ?? initialConfiguration,
+      ...allConfigurations.slice(lastCommittedPosition + 1),
     ],
     hasBeenMember: false,
     removalReportedMs: null,

@@ -12,7 +12,7 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
   /**
-   * The last index of entries that this node truncated on startup and may have acknowledged; 0 if there are none.
+   * The highest index that this node may have acknowledged but has since cut from its damaged log; 0 if there is none.
    * Until a leader has replicated the log through this index again, the node does not campaign, and votes as if it
    * still had the entries.
    */
@@ -105,7 +105,7 @@ export interface CommittedRange {
  * What the runtime must do after a step. The order of the fields is the safety contract:
  *
  * 1. Send `sendBeforePersist` at once: a leader's AppendEntries go out in parallel with its own disk write (dissertation
- *    10.2.1). But if the same batch changes hard state, even these wait until it is durable.
+ *    10.2.1). But if this step, or one that shares its disk write, changes hard state, send them after that write.
  * 2. Make `persist` durable, in the order of its fields.
  * 3. Send `sendAfterPersist` when this persist and all earlier ones are durable, even if this step writes nothing: votes
  *    and acknowledgements promise that their data is on disk.

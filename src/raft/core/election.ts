@@ -47,7 +47,7 @@ function checkSelfRemoval(draft: Draft): void {
 /** How many election timeouts without a leader's message a node waits before it believes its removal. */
 const REMOVAL_DELAY_TIMEOUTS = 3;
 
-/** The report may be stale: if this node was added again, the leader contacts it during the delay. */
+/** Delays the `removed` event, because this node may have been added again. A leader's message cancels the delay. */
 function emitRemovalAfterDelay(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.removalReportedMs ??= state.nowMs;
@@ -77,12 +77,15 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
   reply(draft, from, requestId, { type: 'requestVoteResponse', term: state.currentTerm, voteGranted });
 }
 
-/** After this many election timeouts without a leader, even an unreachable candidate or a learner will do. */
+/**
+ * After this many election timeouts without a leader, a node grants pre-votes even to an unreachable candidate, and a
+ * learner that blocks an election may campaign itself.
+ */
 const LEADERLESS_TIMEOUTS_MAX = 3;
 
 /**
- * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). At first, denies a candidate
- * that this node cannot connect to, because it could not forward requests to such a leader.
+ * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Until
+ * `LEADERLESS_TIMEOUTS_MAX`, this node denies a candidate that it cannot reach: it could not forward requests there.
  */
 export function receivePreVote(
   draft: Draft,
@@ -110,7 +113,7 @@ export function receivePreVote(
   });
 }
 
-/** Whether this node may be preventing an election: it denies its vote for a newer log, but cannot campaign. */
+/** Whether this node may be preventing an election: its log is newer than the candidate's, but it cannot campaign. */
 function isBlockingCandidate(state: CoreState, request: PreVote): boolean {
   return (
     state.role === 'follower' &&
@@ -234,6 +237,7 @@ function requestVotes(draft: Draft): void {
 }
 
 function mayVoteFor(state: CoreState, request: RequestVote): boolean {
+  // If this node has never been a member, the request is meant for an earlier node with the same id.
   if (request.term !== state.currentTerm || mustAbstain(state, request.candidateId) || !state.hasBeenMember)
     return false;
   if (state.votedFor !== null && state.votedFor !== request.candidateId) return false;

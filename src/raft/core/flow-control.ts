@@ -27,11 +27,11 @@ export interface FlowControl {
   /** The total bytes that the peer has acknowledged. */
   deliveredBytes: number;
   /** When the peer last acknowledged data. */
-  deliveredMs: number;
+  deliveredAtMs: number;
   /** When the current measurement started. */
-  sinceMs: number;
+  measuredSinceMs: number;
   /** The shortest round-trip time of the current measurement. */
-  quickestMs: number;
+  minRoundTripMs: number;
   /** The highest throughput of the current measurement. */
   bytesPerMs: number;
 }
@@ -55,9 +55,9 @@ export function createFlowControl(): FlowControl {
   return {
     limitBytes: LIMIT_BYTES_MIN,
     deliveredBytes: 0,
-    deliveredMs: 0,
-    sinceMs: Number.NEGATIVE_INFINITY,
-    quickestMs: Number.POSITIVE_INFINITY,
+    deliveredAtMs: 0,
+    measuredSinceMs: Number.NEGATIVE_INFINITY,
+    minRoundTripMs: Number.POSITIVE_INFINITY,
     bytesPerMs: 0,
   };
 }
@@ -78,13 +78,13 @@ export function captureDeliveryBaseline(
   nowMs: number,
 ): DeliveryBaseline {
   const hasDataInFlight = [...inFlightRequests].some(({ bytes }) => bytes > 0);
-  return { bytes: flow.deliveredBytes, sinceMs: hasDataInFlight ? flow.deliveredMs : nowMs };
+  return { bytes: flow.deliveredBytes, sinceMs: hasDataInFlight ? flow.deliveredAtMs : nowMs };
 }
 
 /** Drops the limit to its minimum, so that the next responses show the network's latency without queueing. */
 export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
-  const { deliveredBytes, deliveredMs } = flow;
-  Object.assign(flow, createFlowControl(), { deliveredBytes, deliveredMs, sinceMs: nowMs });
+  const { deliveredBytes, deliveredAtMs } = flow;
+  Object.assign(flow, createFlowControl(), { deliveredBytes, deliveredAtMs, measuredSinceMs: nowMs });
 }
 
 /** Updates the measurement and the limit after a peer has responded to a request. */
@@ -92,18 +92,17 @@ export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivere
   // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
   flow.deliveredBytes += bytes;
-  flow.deliveredMs = nowMs;
-  if (nowMs - flow.sinceMs > MEASUREMENT_PERIOD_MS) {
+  flow.deliveredAtMs = nowMs;
+  if (nowMs - flow.measuredSinceMs > MEASUREMENT_PERIOD_MS) {
     restartFlowMeasurement(flow, nowMs);
     return;
   }
-  if (sentAtMs < flow.sinceMs) return;
-  // `quickestMs` is the shortest round-trip time.
-  flow.quickestMs = Math.min(flow.quickestMs, nowMs - sentAtMs);
+  if (sentAtMs < flow.measuredSinceMs) return;
+  flow.minRoundTripMs = Math.min(flow.minRoundTripMs, nowMs - sentAtMs);
   const sampleBytesPerMs =
     (flow.deliveredBytes - delivered.bytes) /
     Math.max(SAMPLE_INTERVAL_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
   flow.bytesPerMs = Math.max(flow.bytesPerMs, sampleBytesPerMs);
-  const capacityBytes = flow.bytesPerMs * (flow.quickestMs + TARGET_QUEUE_DELAY_MS);
+  const capacityBytes = flow.bytesPerMs * (flow.minRoundTripMs + TARGET_QUEUE_DELAY_MS);
   flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, capacityBytes)));
 }

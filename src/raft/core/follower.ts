@@ -51,6 +51,7 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   becomeFollower(draft, term, leaderId, term > state.currentTerm ? 'newer-term' : 'leader-found');
   resetElectionTimer(state);
   state.leaderContactMs = state.nowMs;
+  // Contact with a leader resets the time without one, and any sign that this node is removed or blocks an election.
   state.leaderlessSinceMs = state.nowMs;
   state.removalReportedMs = null;
   state.mayBeBlockingElection = false;

@@ -60,8 +60,8 @@ export interface Proposal {
   /** The encoded payload of the future entry. */
   readonly command: Uint8Array;
   /**
-   * Whether the command is rejected when the disk is low on space. If not, it may use the space that each node holds
-   * in reserve. False by default.
+   * Whether to reject the command if too few nodes have spare disk space for it. False by default: the command may
+   * then use the space that each node holds in reserve.
    */
   readonly needsSpace?: boolean;
   /** Whether to reject this proposal if the previous one in the batch is rejected. */

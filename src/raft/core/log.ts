@@ -146,7 +146,7 @@ export function getWindowRange(log: CoreLog, fromIndex: LogIndex, throughIndex: 
   return log.window.slice(fromIndex - log.windowFirstIndex, throughIndex - log.windowFirstIndex + 1);
 }
 
-/** Drops the oldest durable entries from memory. Waits for twice `bytesMax`, to amortize moving the rest. */
+/** Drops the oldest durable entries, down to `bytesMax`. Acts only above twice that size, to amortize the splice. */
 export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogIndex): void {
   if (log.windowBytes <= 2 * bytesMax) return;
   let droppedCount = 0;

@@ -70,7 +70,7 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
   const isExpected = request.expectIndex === null || request.expectIndex === index;
   if (!isExpected || wouldReplaceVoter(configuration, request)) return { reason: 'expectation-failed', index };
   const isInProgress = state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  // A non-voter leads only to finish an interrupted change. It then steps down, abandoning any new change.
+  // A leader that is not a voter only finishes an interrupted change and steps down, so it would abandon a new one.
   return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
 }
 
@@ -157,7 +157,7 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
       return { type: 'fail', refusal: { reason: 'catch-up-failed', behind: progress.behind } };
     case 'done':
       return (
-        checkTargetQuorum(state, change, []) ??
+        checkTargetQuorum(state, change, /* assumedAlive */ []) ??
         checkNewVotersResponsive(state, change) ?? {
           type: 'append',
           configuration: { ...target, oldVoters: configuration.voters },
@@ -204,7 +204,7 @@ function checkTargetQuorum(
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal };
 }
 
-/** Refuses if C_new lacks a majority without its unresponsive voters and those with permission to stop. */
+/** Refuses unless a majority of C_new is responsive and has no reservation (permission for a planned stop). */
 function findQuorumRisk(
   state: CoreState,
   change: MembershipChange,

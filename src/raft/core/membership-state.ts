@@ -23,8 +23,8 @@ export interface MembershipChange {
 }
 
 /**
- * The catch-up progress of a new voter, which is a learner until then. It receives the log in rounds: a round ends
- * when it has every entry that the leader had at the start of the round (dissertation 4.2.1).
+ * The progress of a learner that must catch up before it becomes a voter. It receives the log in rounds: a round ends
+ * when the learner has every entry that the leader had at the start of the round (dissertation 4.2.1).
  */
 export interface CatchUp {
   round: number;

@@ -6,8 +6,8 @@ import { getTermAt } from './log.ts';
 
 /**
  * Settles the proposals that a commit decides. A proposal up to `commitIndex` is committed, unless another entry took
- * its place. A later one is lost if its term is older than the term at `commitIndex`, because terms never decrease
- * along the log. The undecided proposals are always at the end of the list.
+ * its place. A proposal beyond `commitIndex` can never commit if its term is older than the term at `commitIndex`,
+ * because terms never decrease along the log. The undecided proposals are always at the end of the list.
  */
 export function settleProposals(draft: Draft, commitIndex: LogIndex): void {
   const { log, proposals } = draft.state;

@@ -54,7 +54,7 @@ export function appendProposals(draft: Draft, proposals: readonly Proposal[]): v
   replicateToAll(draft);
 }
 
-/** Whether the largest allowed backlog may not fit twice: once in the log, and once in the next snapshot. */
+/** Whether the spare disk space is under twice the limit on pending bytes: commands go to the log and a snapshot. */
 export function isLowOnSpace({ options }: CoreState, spareBytes: number): boolean {
   return spareBytes < 2 * options.limits.pendingProposalBytesMax;
 }
@@ -66,9 +66,9 @@ export function isAnyNodeLowOnSpace(state: CoreState): boolean {
 }
 
 /**
- * Whether a quorum has disk space for a command, on top of the pending ones. A command without `needsSpace` may use
- * the space that each node holds in reserve. Unresponsive nodes do not count, because the entry would have to be
- * committed without them.
+ * Whether a quorum has disk space for a command, on top of the pending ones. Each node keeps a reserve that
+ * `spareBytes` excludes, and only a command without `needsSpace` may use it. Unresponsive nodes do not count, because
+ * the entry would have to be committed without them.
  */
 function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: Proposal): boolean {
   // Each command is written twice: to the log, and to the next snapshot.

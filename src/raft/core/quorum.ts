@@ -16,8 +16,8 @@ export function isQuorum({ voters, oldVoters }: Configuration, isCounted: (id: N
 
 /**
  * Returns the highest value that a quorum has reached; 0 if there are no voters. For matchIndex, this is the highest
- * index that may be committed (§5.3). For acknowledged request ids, it shows how recently a quorum still followed the
- * leader (dissertation 6.4).
+ * index that may be committed (§5.3). For the ids of acknowledged requests, it is the latest request of the leader
+ * that a quorum has answered, which confirms the leadership as of that request (dissertation 6.4).
  */
 export function computeQuorumValue({ voters, oldVoters }: Configuration, getValue: (id: NodeId) => number): number {
   const majorityValue = computeMajorityValue(voters, getValue);

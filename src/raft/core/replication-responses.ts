@@ -59,7 +59,7 @@ export function receiveFollowerResponse(
   if (state.peers.has(from)) replicateTo(draft, from, progress);
 }
 
-/** For a snapshot chunk, `bytes` is only an upper bound (the last is shorter), so the peer's count is used. */
+/** For a snapshot chunk, uses the peer's count: `bytes` is only an upper bound, as the last chunk is shorter. */
 function countDeliveredBytes(
   response: AppendEntriesResponse | InstallSnapshotResponse,
   { snapshot }: PeerProgress,
@@ -79,7 +79,7 @@ function recordAcknowledgement(state: CoreState, progress: PeerProgress, request
   if (progress.nextIndex <= progress.matchIndex) progress.nextIndex = logIndex(progress.matchIndex + 1);
   if (!request.isHeartbeat) progress.mode = 'replicate';
   // While `progress.snapshot` is set, compaction retains the entries after that snapshot. Clear it only when the peer
-  // has reached the entries in memory, or the peer could need one snapshot after another.
+  // has reached the entries that the leader has in memory. Otherwise it could need one snapshot after another.
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
 }
 

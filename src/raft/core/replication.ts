@@ -1,6 +1,6 @@
 // The sending half of the leader's log replication (§5.3): AppendEntries, heartbeats and snapshot chunks, with their
 // retries. `progress.flights` holds a peer's in-flight requests: one at a time in `probe` mode, pipelined in
-// `replicate` mode.
+// `replicate` mode. The log's "window" is its latest entries, which are in memory; older ones must be read from disk.
 
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { computeTransferTimeoutMs } from '../../lib/limits.ts';
@@ -63,8 +63,8 @@ function areStillInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
 }
 
 /**
- * Starts a read round: a response to any later request confirms that this node still leads (dissertation 6.4). Only
- * the fastest majority is asked. If one of them fails, the regular heartbeats to the others complete the round.
+ * Starts a read round: responses to requests sent from now on confirm that this node still leads (dissertation 6.4).
+ * Asks only the fastest majority of voters. If one of them fails, regular heartbeats to the others complete the round.
  */
 export function sendReadHeartbeats(draft: Draft): void {
   const { configuration, options, peers, nowMs } = draft.state;
@@ -78,7 +78,7 @@ export function sendReadHeartbeats(draft: Draft): void {
   }
 }
 
-/** Returns the last round trip, or the age of an older unanswered request. Infinite if the peer may not respond. */
+/** Returns the last round-trip time or, if larger, the oldest in-flight request's age. Infinite in `probe` mode. */
 function estimateResponseMs({ mode, flights, roundTripMs }: PeerProgress, nowMs: number): number {
   if (mode === 'probe') return Number.POSITIVE_INFINITY;
   const [oldest] = flights.values();
@@ -153,8 +153,8 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
     return;
   }
   if (countInFlight(progress, 'heartbeat') >= HEARTBEATS_IN_FLIGHT_MAX) return;
-  // No append may be sent now, so send a bare heartbeat. It uses matchIndex as prevLogIndex, which matches whatever
-  // happens to the entries in flight, or 0 if that entry was compacted.
+  // No append may be sent now, so send a bare heartbeat. Its prevLogIndex is matchIndex, or 0 if that entry was
+  // compacted. Either passes the peer's consistency check, whether or not the entries in flight arrive.
   const prevLogIndex = progress.matchIndex < state.log.baseIndex ? INDEX_ZERO : progress.matchIndex;
   sendAppendEntries(draft, peer, progress, prevLogIndex, [], 'heartbeat');
 }
@@ -167,7 +167,8 @@ function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): 
   const { state } = draft;
   if (progress.snapshot === null || progress.snapshot.index < state.log.baseIndex) {
     const { index, term } = requirePresent(state.snapshot, 'the snapshot that replaces the log');
-    // Mark the transfer as stalled if the peer is down, so that it does not block compaction.
+    // `progressMs` is the time of the last progress. If the peer is down, the transfer starts out as stalled, so that
+    // it does not block compaction.
     const progressMs = hasRecentContact(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
     progress.snapshot = { index, term, receivedBytes: 0, progressMs };
   }

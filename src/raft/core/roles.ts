@@ -106,6 +106,7 @@ export function becomeLeader(draft: Draft): void {
   state.leaderId = state.options.id;
   draft.events.push({ type: 'leader', leaderId: state.options.id, term: state.currentTerm });
   state.ballot = null;
+  // Winning overrides any earlier sign that this node was removed from the cluster or is blocking an election.
   state.removalReportedMs = null;
   state.mayBeBlockingElection = false;
   abortTransfer(draft);

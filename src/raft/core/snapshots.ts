@@ -32,6 +32,7 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   state.configurations.splice(0, state.configurations.length, loggedConfiguration);
   state.configuration = loggedConfiguration.configuration;
   onConfigurationChanged(draft);
+  // The snapshot does not show which pending proposals were committed, so their outcome is unknown.
   abandonProposals(draft);
 }
 
@@ -48,7 +49,7 @@ export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, cover
   draft.compactThrough = compactThrough;
 }
 
-/** While a peer catches up from a snapshot, a newer one is pointless: the log cannot be compacted further. */
+/** Whether a peer is catching up from a snapshot. That blocks compaction, so a newer snapshot would be pointless. */
 export function isSendingSnapshot(state: CoreState): boolean {
   return findLowestSentSnapshotIndex(state) < Number.POSITIVE_INFINITY;
 }

@@ -26,7 +26,10 @@ export interface CoreOptions {
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   readonly heartbeatMs: number;
-  /** A peer that is up to date gets a heartbeat, and answers it, within this time, if that is longer than `heartbeatMs`. */
+  /**
+   * The heartbeat interval for a peer that is up to date. The leader subtracts the peer's round-trip time, but never
+   * goes below `heartbeatMs`.
+   */
   readonly idleHeartbeatMs: number;
   /** A request without a response is dropped after this time. */
   readonly requestTimeoutMs: number;
@@ -73,7 +76,7 @@ export interface PeerProgress {
   matchIndex: LogIndex;
   /** The peer knows that entries up to this index are committed. */
   knownCommitIndex: LogIndex;
-  /** How many committed entries the peer has yet to apply. As leader, it could not serve reads before that. */
+  /** How many committed entries the peer has yet to apply. If elected, it could serve no reads until it has done so. */
   unapplied: number;
   /** The peer's free disk space for entries after `matchIndex`; infinite if it has plenty. */
   spareBytes: number;
@@ -85,7 +88,7 @@ export interface PeerProgress {
   /** The in-flight requests, by request id. */
   readonly flights: Map<number, InFlightRequest>;
   readonly flow: FlowControl;
-  /** The highest request id answered in this term. The peer followed this leader after that request was sent. */
+  /** The highest request id answered in this term. It proves that the peer followed this leader after it was sent. */
   confirmedRequestId: number;
   /** When the latest answered request was sent; null if there is none, or after a pause of this process. */
   contactMs: number | null;
@@ -201,7 +204,7 @@ export interface CoreState {
   outdatedBy: NodeId | undefined;
   readonly log: CoreLog;
 
-  /** The term at process start: an upper bound for the terms of the entries truncated then (`abstainThrough`). */
+  /** The term at process start. The entries that were truncated at startup (`abstainThrough`) have no higher term. */
   readonly startTerm: Term;
 
   // The progress of writes to disk. `lastPersistSequence` is the number of the latest write.

@@ -103,7 +103,7 @@ function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>
   }
 }
 
-/** Terms must stay below 2^53 to be safe integers. From this term on, half of that range is used up. */
+/** Terms must stay below 2^53 to be safe integers. A term counts as high once half of that range is used up. */
 const HIGH_TERM_MIN = 2 ** 52;
 
 /** The most that one message may raise a high term. Even a flood of requests then needs years to exhaust terms. */

@@ -25,15 +25,15 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
 }
 
 /**
- * Returns how long the next tick may wait: half a heartbeat interval, or longer while nothing is in progress. Waking
- * up is most of what an idle node costs. Any input may shorten the delay.
+ * Returns how long the next tick may wait: half a heartbeat interval, or longer while nothing is in progress, because
+ * an idle node spends most of its CPU time on waking up. Any input may shorten the delay.
  */
 export function computeTickDelayMs(state: CoreState): number {
   const { options, leaderContactMs, nowMs } = state;
   const regularDelayMs = options.heartbeatMs / 2;
   if (state.commitIndex < state.log.lastIndex || state.transfer !== null || state.change !== null)
     return regularDelayMs;
-  // A follower is back to regular ticks long before its election timeout, so that failover is not delayed.
+  // A follower resumes regular ticks after half an election timeout without a leader, so failover is not delayed.
   let dueMs = (state.role === 'leader' ? nowMs : (leaderContactMs ?? -Infinity)) + options.electionTimeoutMsMin / 2;
   if (state.role === 'leader')
     for (const progress of state.peers.values()) dueMs = Math.min(dueMs, computeHeartbeatDueMs(state, progress));

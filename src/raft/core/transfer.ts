@@ -20,7 +20,7 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
     draft.outcomes.push({ type: 'transferred', transferId, leaderId: requestedTarget });
     return;
   }
-  // The commit index is enough: the target receives the rest during the transfer, while the log does not grow.
+  // A target needs only the committed entries. It receives the rest during the transfer, when the log does not grow.
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');

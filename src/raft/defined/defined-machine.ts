@@ -34,7 +34,8 @@ export class DefinedMachine implements BuiltInMachine {
 
   constructor(definition: UntypedDefinition) {
     this.#definition = definition;
-    // A copy shares no constant of the module with another node, and is what a snapshot of it would restore.
+    // Copy the initial state through the snapshot encoding. Nodes in one process then share no objects, even if
+    // `state()` returns a constant, and the state is the same as after restoring a snapshot.
     this.#state = buildState(generateTokens(definition.state()));
     this[MACHINE_NAME] = definition.name;
     this[COMMAND_SET] = {
@@ -57,8 +58,8 @@ export class DefinedMachine implements BuiltInMachine {
     const input = parseInput(call);
     const schema = findOwnValue(schemas, call.name);
     if (schema !== undefined) validateInput(call.name, input, schema);
-    const head = `${machineName}.${call.name}`;
-    return encodeUtf8(call.inputText === undefined ? head : `${head} ${call.inputText.trimEnd()}`);
+    const qualifiedName = `${machineName}.${call.name}`;
+    return encodeUtf8(call.inputText === undefined ? qualifiedName : `${qualifiedName} ${call.inputText.trimEnd()}`);
   }
 
   apply(index: LogIndex, command: Uint8Array, _level?: number, timeMs = 0): Uint8Array {
@@ -68,7 +69,7 @@ export class DefinedMachine implements BuiltInMachine {
     if (call?.machineName !== this.#definition.name) return this.#applyEnablement(index, text, call);
     const handler = findOwnValue(this.#definition.commands, call.name);
     if (handler === undefined) throw this.#createMissingCommandsError([call.name]);
-    // The input was checked before it entered the log. If it fails here, that is this node's fault, and must stop it.
+    // The input was checked before it entered the log. So a parse error is this node's fault, and must stop the node.
     const input = parseInput(call);
     return runHandler(() => handler(this.#state, input, { index, now: this.#nowMs }));
   }
@@ -80,12 +81,12 @@ export class DefinedMachine implements BuiltInMachine {
     try {
       return runHandler(() => queries[call.name]?.(this.#state, input));
     } catch (error) {
-      // A query changes nothing, so even an exhausted stack concerns only its caller.
+      // A query changes nothing, so even a stack overflow is returned to the caller and does not stop the node.
       return encodeThrown(error);
     }
   }
 
-  /** Unlike other snapshots, this one reads the live state: see `Applier.readLiveState`. */
+  /** The chunks are read lazily from the mutable state, so applying must pause until the last one is read. */
   snapshot(): Iterable<Uint8Array> {
     return encodeDefinedSnapshot({
       machineName: this.#definition.name,
@@ -154,11 +155,11 @@ export class DefinedMachine implements BuiltInMachine {
   }
 }
 
-/** Returns the response for a handler's result or exception. Rethrows an error that another node might not get. */
+/** Encodes a handler's result or exception. Rethrows if stack or memory ran out, which other nodes may not see. */
 function runHandler(handle: () => unknown): Uint8Array {
   try {
     const result = handle();
-    // `encodeResult` refuses a promise. Its rejection must not crash the process as well.
+    // `encodeResult` throws for a promise. If that promise later rejects, it must not crash the process.
     if (result instanceof Promise) result.catch(() => {});
     return encodeResult(result);
   } catch (error) {
@@ -176,7 +177,7 @@ function validateInput(commandName: string, input: unknown, schema: InputSchema)
   try {
     result = schema['~standard'].validate(input);
   } catch (error) {
-    // Any other code would tell the caller that the command may have been applied.
+    // Any error code other than `bad-request` would tell the caller that the command may have been applied.
     throw reject(`made its schema throw: ${getErrorMessage(error)}`);
   }
   if (result instanceof Promise) {

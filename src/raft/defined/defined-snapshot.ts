@@ -1,4 +1,5 @@
-// The snapshot of a defined machine, as JSON lines: a header, and then the tokens of the state, a slice in each line.
+// The snapshot of a defined machine, as JSON lines. The first line is a header. The state follows as a flat list of
+// tokens (see `state-tokens.ts`), split over as many lines as needed.
 
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
@@ -9,7 +10,10 @@ const FORMAT_NAME = 'raft-machine';
 const FORMAT_VERSION = 1;
 const LINE_FEED = 0x0a;
 
-/** A line ends when its tokens have this weight. The rule is part of the format, because nodes compare hashes. */
+/**
+ * A line ends once its tokens weigh this much. A token weighs `TOKEN_WEIGHT` plus the length of its text. This rule is
+ * part of the format: nodes compare hashes of their snapshots, so they must all break lines at the same places.
+ */
 const LINE_WEIGHT = 64 * 1024;
 const TOKEN_WEIGHT = 16;
 
@@ -43,7 +47,7 @@ function encodeLine(items: readonly unknown[]): Uint8Array {
   return encodeUtf8(`${JSON.stringify(items)}\n`);
 }
 
-/** Needs no code of the machine. Errors: `damaged`, `unsupported`. */
+/** Works without the machine's definition. Errors: `damaged`, `unsupported`. */
 export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
   const headerEnd = snapshot.indexOf(LINE_FEED) + 1;
   const [format, version, machineName, nowMs, enabledCommands] = parseLine(snapshot.subarray(0, headerEnd));

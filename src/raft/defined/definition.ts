@@ -67,7 +67,7 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{
-    // TypeScript checks this once before it has inferred `Commands`, which then has any name.
+    // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
     readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
   }>;
   /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
@@ -118,7 +118,7 @@ export function defineMachine<
   return definition;
 }
 
-/** Checks the shape and not a class: a file given to `--machine` imports its own copy of this package. */
+/** Checks the shape. `instanceof` would fail, because a `--machine` file imports its own copy of this package. */
 export function assertDefinition(definition: unknown): asserts definition is UntypedDefinition {
   const problem = findProblem(definition);
   if (problem !== undefined) throw new RaftError('usage', `The definition of the machine is invalid: ${problem}.`);

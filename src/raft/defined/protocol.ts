@@ -23,9 +23,9 @@ export interface Enablement {
 /** The name of a machine, command or query in a definition. */
 const NAME = '[A-Za-z][\\w-]{0,63}';
 export const NAME_PATTERN = new RegExp(`^${NAME}$`);
-const OPERATION_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:enable)(?= |$)`);
+const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:enable)(?= |$)`);
 
-/** The longest `MACHINE.NAME` of a command, and the blank after it. */
+/** The maximum length of `MACHINE.NAME` at the start of a command, including the space after it. */
 const CALL_HEAD_BYTES = 130;
 
 const CALL_PATTERN = /^\s*(?:([\w-]+)\.)?([\w-]+)(?:\s+(\S.*)?)?$/s;
@@ -48,7 +48,7 @@ export function getCallName(command: Uint8Array): string {
 
 /** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */
 export function findCommandHead(command: Uint8Array): string | undefined {
-  return OPERATION_PATTERN.exec(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.[0];
+  return COMMAND_HEAD_PATTERN.exec(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.[0];
 }
 
 /** Throws `bad-request` if the input is invalid. */
@@ -65,7 +65,7 @@ export function parseEnablement(text: string): Enablement | undefined {
   return machineName === undefined || names === undefined ? undefined : { machineName, names: names.split(' ') };
 }
 
-/** Returns the defined machine that wrote a log, if any. Its first command is always an enablement, which names it. */
+/** Returns the name of the defined machine that wrote a log, if any. Such a log's first command is an enablement. */
 export function findLogOwner(firstCommand: Uint8Array): string | undefined {
   return parseEnablement(decodeUtf8(firstCommand))?.machineName;
 }
@@ -86,7 +86,7 @@ export function encodeThrown(thrown: unknown): Uint8Array {
   return encodeUtf8(JSON.stringify({ ok: false, error }));
 }
 
-/** Returns the result, or throws `machine-error`. Its `cause` has the message, name and code of what was thrown. */
+/** Returns the result, or throws `machine-error`. Its `cause` has the message, name and code of the handler's error. */
 export function decodeResponse(response: Uint8Array): unknown {
   const { ok, result, error } = Object(parseValue(decodeUtf8(response)));
   if (ok === true) return result;

@@ -9,13 +9,13 @@ import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } fr
 /** A JSON value that stands for itself, or a tag with an argument, such as `["map",2]`. */
 export type Token = string | number | boolean | null | readonly [tag: string, argument?: string | number | null];
 
-/** An empty slot of an array, as in `new Array(3)`. Methods such as `forEach` tell it from `undefined`. */
+/** An empty slot of an array, as in `new Array(3)`. It is not `undefined`: methods such as `forEach` skip it. */
 const HOLE = Symbol('hole');
 
 /** A `Map` has at most 2^24 entries, and a state may have more objects than that. */
 const IDS_PER_MAP = 2 ** 23;
 
-/** Reads the state lazily, so it must not change meanwhile. Throws `bad-request` if a value cannot be stored. */
+/** The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. */
 export function* generateTokens(state: unknown): Generator<Token, void> {
   const ids = new ObjectIds();
   const stack: Iterator<unknown>[] = [[state].values()];
@@ -39,7 +39,7 @@ class ObjectIds {
   readonly #maps: Map<unknown, number>[] = [];
   #count = 0;
 
-  /** Returns undefined if the object is new. */
+  /** Returns the id of a known object. For a new object, assigns the next id and returns undefined. */
   findOrAdd(object: unknown): number | undefined {
     for (const map of this.#maps) {
       const id = map.get(object);
@@ -154,6 +154,7 @@ function buildValue([tag, argument]: Extract<Token, object>, objects: unknown[],
     }
     case 'object':
     case 'dictionary': {
+      // A dictionary is an object without a prototype.
       const object = tag === 'object' ? {} : Object.create(null);
       const addToObject = pairUp((key, value) => setOwnProperty(object, String(key), value));
       return register(object, 2 * Number(argument), addToObject);
@@ -163,7 +164,7 @@ function buildValue([tag, argument]: Extract<Token, object>, objects: unknown[],
   }
 }
 
-/** Returns a function that takes keys and values in turn. */
+/** Returns a function that receives keys and values alternately, and calls `addPair` for each pair. */
 function pairUp(addPair: (key: unknown, value: unknown) => void): OpenContainer['add'] {
   let key: unknown;
   let hasKey = false;

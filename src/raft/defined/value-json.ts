@@ -1,5 +1,5 @@
-// The inputs and results of a defined machine as JSON. A value that JSON lacks is an object with one key, such as
-// `{"$bigint":"1"}`. Commands are stored in this form: see "Defined machines" in docs/FORMAT.md.
+// The inputs and results of a defined machine as JSON. A value that JSON cannot express becomes an object with one key,
+// a tag such as `{"$bigint":"1"}`. Commands are stored in this form: see "Defined machines" in docs/FORMAT.md.
 
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
@@ -26,7 +26,7 @@ export function parseValue(text: string): unknown {
   }
 }
 
-/** Converts a value to one that `JSON.stringify` encodes without loss. Throws `bad-request` if there is none. */
+/** Converts a value to one that `JSON.stringify` encodes without loss. Throws `bad-request` if that is impossible. */
 export function toTaggedJson(value: unknown, depth = 0): unknown {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
   if (typeof value === 'number') return isJsonNumber(value) ? value : { $number: formatSpecialNumber(value) };
@@ -65,7 +65,7 @@ function findTag(object: object): (typeof TAGS)[number] | undefined {
 
 function fromTaggedJson(json: unknown, depth: number): unknown {
   if (typeof json !== 'object' || json === null) return json;
-  // A response and a tag each add a level.
+  // Allow two more levels than the encoder: a response wraps its result in an object, and a tag wraps a primitive.
   if (depth > DEPTH_MAX + 1) throw createTooDeepError();
   const convert = (item: unknown) => fromTaggedJson(item, depth + 1);
   const convertPair = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)] as const;
@@ -94,7 +94,7 @@ function fromTaggedJson(json: unknown, depth: number): unknown {
   }
 }
 
-/** Converting a nested array to text would recurse without a limit. */
+/** Accepts only strings: `Number` or `BigInt` would stringify a nested array, and recurse without a limit. */
 function requireText(content: unknown): string {
   if (typeof content !== 'string') throw new TypeError('The content of a tag is not a string');
   return content;

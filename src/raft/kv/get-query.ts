@@ -13,14 +13,14 @@ export interface IndexedValue {
 /** A character takes at most 3 bytes in UTF-8, so a key of this length cannot be too long. */
 const SHORT_KEY_LENGTH_MAX = KEY_BYTES_MAX / 3;
 
-/** Creates the query for one item. On the leader, it needs no JSON. */
+/** Creates the query for one item. The leader reads the item directly from its store, without encoding JSON. */
 export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined> {
   const encode = () => encodeKvRequest({ op: 'get', key });
   return {
     encode,
     decode: decodeGetResponse,
     run: (machine) =>
-      // A subclass may have its own `query`.
+      // Only `query` applies the logic of a subclass that overrides it, and rejects a key that is too long.
       machine instanceof KvMachine && machine.query === KvMachine.prototype.query && key.length <= SHORT_KEY_LENGTH_MAX
         ? machine.items.get(key)
         : decodeGetResponse(machine.query(encode())),

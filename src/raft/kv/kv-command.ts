@@ -49,7 +49,10 @@ export function getRequiredLevel(bytes: Uint8Array): number {
 
 const TEXT_PUT_PREFIX = encodeUtf8('put ');
 
-/** Such a command is never a lease operation, even with a duplicate "op" field: none of those takes a "key". */
+/**
+ * Whether a command begins like a put, which rules out a lease operation without parsing. A second "op" field could
+ * override the first, but the command would still have a "key", which no lease operation accepts.
+ */
 export function startsLikePut(bytes: Uint8Array): boolean {
   return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
 }
@@ -116,7 +119,7 @@ function findPlainTextEnd(bytes: Uint8Array, start: number): number {
   }
 }
 
-/** The key of a longer command is copied: a string slice would keep the entire command in memory. */
+/** If a command is longer than this, its key is copied: a string slice would keep the entire command in memory. */
 const KEY_COPY_THRESHOLD_LENGTH = 256;
 
 function copyString(text: string): string {

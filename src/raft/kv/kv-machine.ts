@@ -40,7 +40,7 @@ const ITEM_OVERHEAD_BYTES = 146;
 
 /**
  * An item with its size and hash precomputed: recomputing them when it is replaced would be slow, because its strings
- * have left the CPU cache by then. Watches receive this same object, so the two fields are private.
+ * have left the CPU cache by then. Both fields are private, because watches receive this object as their event.
  */
 class StoredItem implements KvItem {
   readonly index: LogIndex;
@@ -122,6 +122,7 @@ export class KvMachine implements BuiltInMachine {
     return createKvService(this, host);
   }
 
+  /** Normalizes a command before it is logged. If it was a line of text (`isLine`), a trailing CR is dropped. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     const normalized = normalizeCommand(command, isLine);
     if (normalized instanceof Uint8Array) return normalized;
@@ -142,6 +143,7 @@ export class KvMachine implements BuiltInMachine {
     const leaseQuery = tryParseLeaseQuery(query);
     if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
     if (leaseQuery !== undefined) return encodeJson(runLeaseQuery(this.#leaseTable, leaseQuery.command));
+    // `true`: a query counts as a line of text, so a trailing CR is dropped.
     const normalized = normalizeCommand(query, true);
     if (!(normalized instanceof Uint8Array)) throw createInvalidQueryError(normalized);
     const parsed = parseKvCommand(normalized);
@@ -165,8 +167,8 @@ export class KvMachine implements BuiltInMachine {
   }
 
   /**
-   * Takes a snapshot. Items are immutable, so only the list of them is copied up front, which takes 30 ms for a
-   * million. Their order depends only on the commands applied, even after a restore.
+   * Takes a snapshot. Items are immutable, so only the list of items is copied up front (30 ms for a million items).
+   * The order of the items in the snapshot depends only on the commands applied, even after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
     return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.save());

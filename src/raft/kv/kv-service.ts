@@ -29,7 +29,7 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
     query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),
-    // `screen` keeps clients without the `admin` role from changing reservations, which a put cannot do.
+    // `screen` stops non-admin clients from changing reservations. A put cannot change one, so it skips the check.
     needsScreening: (command) => !startsLikePut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
     reserveStop: (request, options) => reservations.reserve(request, options),

@@ -5,7 +5,7 @@ import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
 import type { SavedLease } from './lease-table.ts';
 
-/** The last put of a key. The store and the history share this object, to save memory and garbage collection. */
+/** The last put of a key. The store shares this object with the watch history, to save memory and GC time. */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
 const FORMAT_NAME = 'raft-kv';
@@ -78,6 +78,7 @@ export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex
   if (!isSnapshotWithLeases(machineSnapshot)) return concatBytes([emptySessions, machineSnapshot]);
   const { leases, items } = decodeKvSnapshot(machineSnapshot);
   // Leased keys must not become permanent. Restart their TTL under new lease ids that no client knows.
+  // `isForKeys` marks a lease that is removed with its last key.
   const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(

@@ -14,7 +14,7 @@ const TICK_MS = 50;
  */
 const TICK_GAP_MS_MAX = 500;
 
-/** Each lease is checked at least once a minute, so that a released one is forgotten however long its TTL was. */
+/** Each lease is checked at least once a minute, so that a released lease with a long TTL does not stay in memory. */
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
 /** Ended leases are dropped from memory when they outnumber the live leases by more than this. */
@@ -60,8 +60,8 @@ export class LeaseExpiry {
    */
   async renew(ids: readonly number[], term: Term): Promise<void> {
     this.syncWithLeadership();
-    // Require the wheel of `term`: an expiry that this node proposed in that term may still be committed, and a later
-    // wheel does not know about it.
+    // Each term has its own timer wheel. An expiry that this node proposed in `term` may still be committed, and only
+    // the wheel of that term knows about the proposal.
     if (this.#timerWheel?.term !== term) throw createRejectionError('not-leader');
     await this.#timerWheel.renew(ids);
   }
@@ -131,7 +131,7 @@ class LeaseTimerWheel {
     return expiryTick;
   }
 
-  /** The elapsed time excludes long pauses. It never runs faster than the clock, so no lease expires early. */
+  /** Returns the elapsed time without long pauses. It never runs faster than the clock, so no lease expires early. */
   #updateElapsedMs(): number {
     const nowMs = this.#deps.clock.nowMs();
     this.#elapsedMs += Math.min(nowMs - this.#lastClockReadAtMs, TICK_GAP_MS_MAX);

@@ -6,7 +6,7 @@ import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 
-/** Estimated memory, excluding names. A lease includes its deadline on the leader and its copy for a snapshot. */
+/** Estimated memory, excluding names. A lease's figure includes the leader's timer and a copy for a snapshot. */
 const LEASE_OVERHEAD_BYTES = 500;
 const KEY_OVERHEAD_BYTES = 100;
 const LOCK_OVERHEAD_BYTES = 700;
@@ -36,7 +36,7 @@ export interface SavedLease extends LeaseRecord {
   readonly keys: readonly string[];
 }
 
-/** An object that owns a lease table. A restore replaces the table, so do not keep a reference to it. */
+/** The owner of a lease table. Read `leaseTable` at each use, because restoring a snapshot replaces the table. */
 export interface LeaseStore {
   readonly leaseTable: LeaseTable;
 }
@@ -124,7 +124,7 @@ export class LeaseTable {
   /** Returns why a client cannot attach these keys to a lease, or undefined if it can. */
   whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
     const lease = this.#leases.get(id);
-    // An `isForKeys` lease is removed with its last key, which could happen in the middle of a transaction.
+    // Refuse an `isForKeys` lease: a transaction could delete its last key, which removes the lease, and then use it.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
     const keyCount = (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;

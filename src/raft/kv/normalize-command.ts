@@ -59,9 +59,9 @@ function needsNoCorrection(bytes: Uint8Array): boolean {
 }
 
 /**
- * Parses a command more leniently than the store, whose rules can never change because stored entries are replayed by
- * them. Removes a byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs
- * between words. Rejects what the store would misread.
+ * Parses a command more leniently than the store does. The store's own parser can never change, because it also
+ * replays old entries. Removes a byte-order mark, insignificant whitespace and the CR of a Windows line ending, and
+ * accepts tabs between words. Rejects what the store would misread.
  */
 export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
@@ -100,7 +100,7 @@ function normalizeWhitespace(text: string): string {
   return `${op} ${key}${separator === '' ? '' : ' '}${separator === '\t' ? value.replace(/\t+$/, '') : value}`;
 }
 
-/** Removes trailing CRs. A regular expression would try to match at every CR of a long value. */
+/** Uses a loop, because a regular expression would be slow: it would try to match at every CR of a long value. */
 function stripTrailingCrs(text: string): string {
   let end = text.length;
   while (text[end - 1] === '\r') end--;

@@ -88,7 +88,7 @@ interface ResponseFields {
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
   readonly grant: { readonly lease: number };
-  /** `holder`: the lock was acquired. Otherwise `taken` shows who holds it, and `lease` is set only if queued. */
+  /** `holder` is set if the lock was acquired. Otherwise `taken` shows the holders, and `lease` is set if queued. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
   readonly expire: { readonly found: boolean };
@@ -117,7 +117,7 @@ export interface KvErrorResponse {
   readonly error: KvProblem;
 }
 
-/** Why the key-value store rejects a command. */
+/** Why the key-value store rejects a command. `other-slots`: the lock is held with a different number of slots. */
 export interface KvProblem {
   readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
   readonly message: string;

@@ -14,7 +14,10 @@ export interface QueryDeps extends Pick<MachineHost, 'read'> {
   readonly reservationGuard: Pick<ReservationGuard, 'checkLeaseAccess'>;
 }
 
-/** Implements `RaftService.query`. Renewals and lock waits need a clock, which a state machine must not use. */
+/**
+ * Implements `RaftService.query`. Lease renewals and waits for a lock are queries too. They are handled here because
+ * they need a clock, which a state machine must not use. `read` runs a linearizable query on the leader.
+ */
 export async function executeQuery(
   { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryDeps,
   query: Uint8Array,
@@ -26,10 +29,11 @@ export async function executeQuery(
   if (leaseQuery?.op === 'renew') {
     if (options.isReadOnly === true) throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
     if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
+    // Only an admin may renew the lease of a stop reservation.
     if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
     return await read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
   }
-  // Only the node that the client contacted waits, not the leader to which it forwards the query.
+  // A `lease` query can wait for a lock. The node that the client contacted waits, not the leader that it forwards to.
   if (leaseQuery?.op === 'lease' && options.forwarded !== true)
     await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
   return consistency === 'stale' ? machine.query(query) : await read(query, options);

@@ -23,7 +23,7 @@ import { parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
-/** A release that names a lock affects only that lock's leases, so one with this name cannot end a reservation. */
+/** A `release` command that names a lock ends only a lease of that lock. With this name, it ends no reservation. */
 const NON_RESERVATION_LOCK_NAME = 'raft/none';
 
 export interface ReservationsDeps extends MachineHost {
@@ -42,7 +42,10 @@ interface ReservationSighting {
 export class StopReservations {
   readonly #deps: ReservationsDeps;
   #decisionQueue: Promise<unknown> = Promise.resolve();
-  /** Nodes are compared with the previous check's commit index: under load, no follower has the very last entry. */
+  /**
+   * The commit index at the previous call of `releaseFulfilled`. A node that has reached it counts as caught up,
+   * because under load no follower has the very last entry.
+   */
   #previousCommitIndex = Number.POSITIVE_INFINITY;
   /** The node whose reservation is proposed, but not yet applied. */
   #proposedNodeId: NodeId | undefined;
@@ -112,12 +115,12 @@ export class StopReservations {
     const reserved = reservations.map(({ id }) => id);
     const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
     const isReservedAlready = reserved.includes(request.id) && request.isShared !== true;
-    // A membership change in progress knows only the reservations from its start, so check its target too.
+    // A running membership change ignores reservations made after its start, so check its target configuration too.
     const keepsQuorum = () =>
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
     const sameOwnerReservation = reservations.find(({ id, owner }) => id === request.id && owner === request.owner);
-    // A retry reuses its owner's reservation, unless the node may have restarted, which will soon release it.
+    // A retry reuses its owner's reservation, unless the node may have restarted: the reservation then ends soon.
     const isReusable = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
@@ -140,7 +143,7 @@ export class StopReservations {
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
     const lock = formatReservationName({ id, startCount });
-    // With `wait`, a shared reservation queues, and takes over without a gap if the first one expires.
+    // With `wait`, a second reservation of a node queues for the lock, and gets it as soon as the first one expires.
     const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
@@ -192,7 +195,7 @@ export class StopReservations {
   /** Whether a node has the log up to `index`, and has responded to request `requestId` or a later one. */
   #isCaughtUp(id: NodeId, index: number, requestId = 0): boolean {
     const { core } = this.#deps;
-    // A disk that accepts no more writes shows as -Infinity on this node, and as 0 in a peer's response.
+    // The disk must also accept writes. If it does not, `spareBytes` is -Infinity for this node, and 0 for a peer.
     if (id === core.options.id) return core.durableIndex >= index && core.spareBytes > Number.NEGATIVE_INFINITY;
     const peer = core.peers.get(id);
     if (peer === undefined || !hasRecentContact(core, id)) return false;

@@ -7,7 +7,7 @@ import type { LogIndex, SessionId } from '../model/brands.ts';
 import type { Format1Place } from '../model/format-1.ts';
 import type { SessionDecision, SessionLimits, SessionTable, SessionTableState } from './session-table.ts';
 
-/** A session's first command must follow within this window after the client read the log time to open it. */
+/** A client opens a session by reading the log time. Its first command must reach the log within this window. */
 const OPEN_WINDOW_MS = 2 * 60_000;
 
 /** A session expires if it is unused for longer than this. */
@@ -39,7 +39,7 @@ export class Format1Sessions {
     if (refusal !== undefined) return { type: 'refused', refusal: { reason: refusal } };
     this.#lastUsedAtMs.delete(session);
     this.#lastUsedAtMs.set(session, this.#logTimeMs);
-    // The time rules have admitted this session, so give it an `openedAt` (a log index) that the table always accepts.
+    // The table checks `openedAt`, a log index. This session is already admitted, so use a value that always passes.
     return this.#table.decide({ ...place, openedAt: index - 1 }, index);
   }
 

@@ -6,7 +6,7 @@ import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 /** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;
 
-/** The name in the status of a server from `createServer`, which may run any state machine. Its hello has null. */
+/** The name in the status of a server from `createServer`, which may run any machine. Its hello names no machine. */
 export const UNNAMED_MACHINE = 'embedded';
 
 /** The name of a plain `StateMachine` under `startNode`: it has no name of its own, but is not a built-in one. */
@@ -39,15 +39,15 @@ export function canMachinesMix(one: string, other: string): boolean {
 }
 
 /**
- * Whether the machine `name` can have written a snapshot of `owner`. A plain machine has its own format, or wraps the
- * key-value store.
+ * Whether the machine `name` can have written a snapshot that names the machine `owner` (see `getSnapshotOwner`). A
+ * plain machine matches any owner but a defined one: it may have its own format, or wrap the key-value store.
  */
 export function canOwnSnapshot(name: string, owner: string): boolean {
   if (isDefinedName(name) || isDefinedName(owner)) return name === owner;
   return !isBuiltInName(name) || (name === 'kv') === (owner === 'kv');
 }
 
-/** Returns the name of the machine that wrote this state of a snapshot; undefined if the state does not tell. */
+/** Reads the machine's name from the first bytes of its snapshot. Returns undefined if they contain no name. */
 export function findSnapshotMachine(machineSnapshot: Uint8Array): string | undefined {
   const [, builtInName, definedName] =
     SNAPSHOT_START.exec(decodeUtf8(machineSnapshot.subarray(0, SNAPSHOT_START_BYTES))) ?? [];
@@ -72,7 +72,7 @@ export function suggestMachine(name: string): readonly string[] {
   return ['Start the node in the program that has this machine (startNode), or add --machine FILE.'];
 }
 
-/** The code and the data, or two nodes, are of different machines or versions of one. No data is damaged. */
+/** A node's machine, or its version, does not match the stored data or another node. No data is damaged. */
 export class WrongMachineError extends RaftError {
   constructor(message: string, suggestions: readonly string[] = [], code: RaftErrorCode = 'configuration') {
     super(code, message, { suggestions });

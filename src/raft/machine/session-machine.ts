@@ -60,12 +60,12 @@ export class SessionMachine {
     return this.#machine.stateBytes;
   }
 
-  /** Set for a defined machine. */
+  /** The commands of a machine from `defineMachine`; undefined for any other machine. */
   get commandSet(): CommandSet | undefined {
     return this.#machine[COMMAND_SET];
   }
 
-  /** Whether the chunks of a snapshot are read from the live state: see `Applier.readLiveState`. */
+  /** Whether a snapshot's chunks are read lazily from the mutable state, so that applying must pause meanwhile. */
   get isSnapshotLive(): boolean {
     return this.commandSet !== undefined;
   }
@@ -151,7 +151,7 @@ export class SessionMachine {
     return this.#machine[MACHINE_NAME] === undefined ? Uint8Array.prototype.slice.call(response) : response;
   }
 
-  /** Hashes the snapshot if the state machine has no `hash` method. Undefined if there is none, or it is too large. */
+  /** Returns the machine's own hash, or else hashes its snapshot. Undefined if the snapshot is missing or too large. */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
     if (this.#isTooLargeToHash || !this.#supportsSnapshots) return undefined;
@@ -169,7 +169,7 @@ export class SessionMachine {
     return hash;
   }
 
-  /** Returns the chunks to hash if the snapshot is live. They exclude the sessions, like `hash`. */
+  /** If `isSnapshotLive`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
   listLiveChunks(): Iterable<Uint8Array> | undefined {
     const snapshot = this.isSnapshotLive ? this.#machine.snapshot?.() : undefined;
     return snapshot instanceof Uint8Array ? [snapshot] : snapshot;
@@ -185,7 +185,7 @@ export class SessionMachine {
     );
   }
 
-  /** Errors: `damaged`; `configuration` if the snapshot is of another machine. The state is then unchanged. */
+  /** Throws `damaged`, or `configuration` for another machine's snapshot. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
     const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
     requireLoadableSnapshot(machineSnapshot, this.#machine[MACHINE_NAME]);
@@ -195,7 +195,10 @@ export class SessionMachine {
   }
 }
 
-/** A user's machine may wrap the key-value store, so a snapshot of that suits every machine but a defined one. */
+/**
+ * Throws if the snapshot is from another machine and either machine is a defined one. Other mismatches are allowed,
+ * because a plain machine may wrap the key-value store and so write snapshots that look like the store's.
+ */
 function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MACHINE): void {
   const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
   if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))

@@ -65,7 +65,7 @@ export function createConfiguration(members: {
   };
 }
 
-/** Lists all voters and learners once each, sorted by id. For a member of both, C_new's record wins over C_old's. */
+/** Lists all voters and learners once each, sorted by id. A member of both C_old and C_new is taken from C_new. */
 export function listAllMembers(configuration: Configuration): readonly Member[] {
   const { voters, oldVoters, learners } = configuration;
   const members = new Map<NodeId, Member>();

@@ -29,9 +29,9 @@ export interface Entry {
 }
 
 /**
- * The decoded content of an entry. An encoded payload is "marked": it begins with `ENTRY_MARK` and a kind byte. Bytes
- * without the mark are a plain client command. A command that has a time, or itself begins with the mark, is wrapped
- * in a marked payload, so every byte string is a valid command.
+ * The decoded content of an entry. An encoded payload is "marked" if it begins with `ENTRY_MARK` and a kind byte.
+ * Bytes without the mark are a plain client command. A command that has a time, or itself begins with the mark, is
+ * wrapped in a marked payload, so every byte string is a valid command.
  *
  * `timeMs` is the wall clock of the leader that created the entry, as Unix time in milliseconds. It is informational:
  * it may decrease from one entry to the next, and no decision of a node depends on it. Entries of data format 1 have
@@ -159,8 +159,8 @@ function decodeWithoutCaller(encoded: Uint8Array): Payload {
         : { kind: 'command', timeMs, command: encoded.subarray(TIMED_CONTENT_OFFSET) };
   }
   const body = encoded.subarray(MARK_AND_KIND_BYTES);
-  // Data format 1 has no times, and wraps only commands that begin with `ENTRY_MARK`. Read as a time, the mark is
-  // invalid, so such a command never matches the timed case above.
+  // Data format 1 has no times, and wraps only commands that begin with `ENTRY_MARK`. The bytes of the mark are not a
+  // valid time, so such a command never matches the timed case above.
   if (kindByte === KIND_NOOP && body.length === 0) return { kind: 'noop' };
   if (kindByte === KIND_WRAPPED_COMMAND && isMarked(body)) return { kind: 'command', command: body };
   if (kindByte === KIND_CONFIGURATION) {

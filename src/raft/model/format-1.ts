@@ -22,7 +22,7 @@ export interface Format1Session {
   readonly command: Uint8Array;
 }
 
-/** The first byte. The layout is as in `session-command.ts`, with two log times for `openedAt` and the time. */
+/** The first byte of the body. The offsets below give the other fields; numbers are little-endian uint64s. */
 const VERSION = 1;
 const SESSION_ID_OFFSET = 1;
 const SEQUENCE_OFFSET = 17;

@@ -49,8 +49,8 @@ const LISTED_HOLDERS_MAX = 3;
 export const RESERVATION_PREFIX = 'raft/stop/';
 
 /**
- * The start count recorded for an unresponsive node. It is huge because a leader that runs release 0.2.0 releases a
- * reservation once the node's start count exceeds the recorded one.
+ * The start count recorded for an unresponsive node. A leader of version 0.2.0 does not know this special value, and
+ * ends a reservation once the node's start count exceeds the recorded one. So the value is too high to be exceeded.
  */
 export const UNKNOWN_START_COUNT = 999_999_999;
 

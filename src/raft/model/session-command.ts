@@ -25,7 +25,7 @@ export interface SessionCommand {
 
 /** The content of a `session` entry. */
 export interface SessionBody extends SessionCommand {
-  /** The leader's wall clock, as Unix time in milliseconds: see `Payload`. */
+  /** The leader's wall clock when it created the entry, as Unix time in milliseconds. It can go backwards. */
   readonly timeMs: number;
 }
 
@@ -58,7 +58,7 @@ export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint
   return body;
 }
 
-/** Decodes the body of a `session` entry; undefined if it is invalid, which this version never writes. */
+/** Decodes the body of a `session` entry. Returns undefined for an invalid body; this version never writes one. */
 export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
   if (body.length <= COMMAND_OFFSET || body[0] !== VERSION) return undefined;
   const place = {

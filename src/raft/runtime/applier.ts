@@ -19,7 +19,7 @@ const APPLY_ENTRIES_MAX = 512;
 /** The bytes that an entry takes in the log in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
-/** While the live state is read, other work gets a turn after this many bytes. */
+/** `readLiveState` yields to the event loop each time it has read this many bytes. */
 const SLICE_BYTES = 16 * 1024;
 
 export interface ApplierDeps {
@@ -68,6 +68,7 @@ export class Applier {
   #commitIndex: LogIndex;
   #isApplying = false;
   #isStopped = false;
+  /** The number of `readLiveState` calls in progress. No entry is applied until it is 0. */
   #liveReaderCount = 0;
 
   constructor(
@@ -107,7 +108,7 @@ export class Applier {
     return this.#commitIndex - this.lastApplied;
   }
 
-  /** Applies newly committed entries. If still busy, drops `entries` to save memory and rereads them later. */
+  /** Applies newly committed entries. If busy with earlier ones, drops `entries` to save memory and rereads them. */
   advance({ through, entries }: CommittedRange): void {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
@@ -124,8 +125,8 @@ export class Applier {
   }
 
   /**
-   * Passes on chunks that are read lazily from the machine's state. Applying pauses meanwhile, while heartbeats and
-   * replication go on. A small state is read before this returns. Errors: `stopping`, and those of `chunks`.
+   * Passes `chunks`, which lazily read the machine's mutable state, to `onChunk`. Applying pauses meanwhile, but
+   * heartbeats and replication go on. A small state is read synchronously. Errors: `stopping`, and those of `chunks`.
    */
   async readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
     this.#liveReaderCount++;

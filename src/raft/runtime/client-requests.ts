@@ -62,7 +62,7 @@ const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
 interface RetryState {
   /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
   readonly expectsLeaderChange?: boolean;
-  /** The error of an attempt that may have been applied. It replaces later errors, which would suggest otherwise. */
+  /** The error of an attempt that may have been applied. It replaces later errors, which would imply it was not. */
   outcomeUnknownError?: RaftError;
 }
 
@@ -118,7 +118,7 @@ export class ClientRequests {
   ): AsyncGenerator<CommandResult, void> {
     const { accepted, refusal } = await validateSeries(commands, options, this.#deps);
     let remaining = accepted;
-    // A client request may be split into many series, so a leadership transfer may already be under way. Wait for it.
+    // This series may be a later part of a long request. Wait for a leadership transfer that began in the meantime.
     const retryState: RetryState = { expectsLeaderChange: true };
     while (remaining.length > 0) {
       const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
@@ -134,31 +134,34 @@ export class ClientRequests {
     return await this.#propose({ command, place: undefined, isInternal: true }, toWaitLimits({}));
   }
 
-  /** The leader calls `onConfirmed`, with the term in which the query arrived, before it queries the machine. */
+  /** Before it runs the query, the confirmed leader awaits `onConfirmed` with the term in which the query arrived. */
   readLinearizable(
     query: Uint8Array,
     options: RequestOptions,
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
     if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
-      return this.#readAlone(query, options, {}, onConfirmed);
+      return this.#readUnshared(query, options, {}, onConfirmed);
     return this.readTyped(
       { run: () => this.#deps.machine.query(query), encode: () => query, decode: (bytes) => bytes },
       options,
     );
   }
 
-  /** Runs a linearizable query, with the default timeout. The leader does not encode it. */
+  /**
+   * Runs a linearizable query, with the default timeout. On the leader, concurrent queries share one read index
+   * (`sharedReads`) and run directly on the machine. Other nodes encode the query and forward it.
+   */
   readTyped<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
     const { core, sharedReads } = this.#deps;
-    if (core.role !== 'leader') return this.#readAlone(query.encode(), options, {}).then(query.decode);
+    if (core.role !== 'leader') return this.#readUnshared(query.encode(), options, {}).then(query.decode);
     return sharedReads.join().then(query.run, (error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
-      return this.#readAlone(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
+      return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
     });
   }
 
-  async #readAlone(
+  async #readUnshared(
     query: Uint8Array,
     options: RequestOptions,
     retryState: RetryState,
@@ -422,7 +425,7 @@ export class ClientRequests {
     }
   }
 
-  /** Resolves on a new leader, or after `waitMs`, which covers a change that happened before this call. */
+  /** Resolves on a new leader, or after `waitMs` in case the leader had already changed before this call. */
   #waitForLeaderChange(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wakeUp = (): void => {

@@ -1,5 +1,5 @@
 // The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
-// The commands of a defined machine are enabled in the same way, but one by one.
+// Log entries also enable the commands of a defined machine: each by name, once all members implement it.
 
 import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
@@ -68,7 +68,7 @@ export class ClusterLevel {
     return this.#deps.applier.level;
   }
 
-  /** The commands of a defined machine that every member must have. */
+  /** The commands of a defined machine that the log has enabled. Every member must implement them. */
   get enabledCommands(): readonly string[] {
     return [...(this.#deps.machine.commandSet?.enabled ?? [])];
   }
@@ -85,7 +85,7 @@ export class ClusterLevel {
     this.enableCommands();
   }
 
-  /** Whether the cluster is known to have the feature level that `command` needs, and to have enabled it. */
+  /** Whether the applied log allows `command`: by the feature level or, for a defined machine, by an enablement. */
   supportsCommand(command: Uint8Array): boolean {
     const { machine } = this.#deps;
     const { commandSet } = machine;
@@ -93,7 +93,7 @@ export class ClusterLevel {
     return commandSet.enabled.size === commandSet.names.length || commandSet.enabled.has(commandSet.getName(command));
   }
 
-  /** Throws `unsupported`, with upgrade advice, unless `supportsCommand` is true or about to be. */
+  /** Waits briefly for `supportsCommand` to become true. Throws `unsupported`, with upgrade advice, if it does not. */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
     const { applier, machine, readIndex, clock } = this.#deps;
     const level = machine.neededLevel(command);
@@ -155,8 +155,8 @@ export class ClusterLevel {
   }
 
   /**
-   * On the leader, enables the commands that all members have. The first commands of a cluster do not wait for a
-   * member that is down, because a majority must be enough to start.
+   * On the leader, enables the commands that all members implement. If no command is enabled yet, it ignores members
+   * that are down, because a new cluster must be able to start with a majority.
    */
   enableCommands(): void {
     const { core, applier, machine } = this.#deps;
@@ -183,7 +183,7 @@ export class ClusterLevel {
     const isEnabled = () => machine.commandSet?.enabled.has(name) === true;
     const findLagging = () => this.#findLaggingMembers(({ commands }) => commands?.includes(name));
     this.enableCommands();
-    // A node that has just been upgraded has yet to hear from its peers, and the leader from it.
+    // If this node was just upgraded, it needs time to exchange hellos with its peers, including the leader.
     await pollUntil(clock, () => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
     if (isEnabled()) return;
     const { lacking, unresponsive } = findLagging();
@@ -198,7 +198,7 @@ export class ClusterLevel {
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
 
-  /** Proposes an entry and ignores errors, because the next periodic call tries again. */
+  /** Proposes an entry and ignores errors: a timer calls `enableCommands` and `raiseIfNewCluster` again. */
   #proposeInBackground(payload: WritablePayload): Promise<void> {
     const limits = { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
     return this.#propose(payload, limits).catch(() => {});
@@ -210,7 +210,7 @@ export class ClusterLevel {
     return lacking.length + unresponsive.length === 0 ? undefined : createNotUpgradedError(lacking, unresponsive);
   }
 
-  /** Names the other members that run without a feature, and those that may not run at all. */
+  /** Names the other members that lack a feature, and those that have sent no hello since `heardSinceMs`. */
   #findLaggingMembers(
     hasFeature: (version: PeerVersion) => boolean | undefined,
     heardSinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,

@@ -29,7 +29,7 @@ export interface DriverDeps {
   readonly recorder: StatsRecorder;
 }
 
-/** The tick's timer is not set again to gain less than this. */
+/** The tick timer is rescheduled only if that makes it fire more than this much earlier. */
 const TICK_TOLERANCE_MS = 1;
 
 /** The data for the next disk write, and the messages that wait for it. Both grow during the current write. */
@@ -57,7 +57,7 @@ export class CoreDriver {
   #isPassScheduled = false;
   #isStopped = false;
   #lastPassAtMs: number;
-  /** When the tick's timer fires. Until `start`, the initial value keeps it from being set. */
+  /** When the tick timer fires; +Infinity if it is not set. -Infinity until `start`, so that no pass sets it. */
   #tickDueAtMs = Number.NEGATIVE_INFINITY;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
@@ -112,7 +112,7 @@ export class CoreDriver {
     this.#schedulePass();
   }
 
-  /** Whether the core has yet to see this read. */
+  /** Whether a read is still queued, and so has not entered the core. Read ids are queued in ascending order. */
   isReadQueued(readId: number): boolean {
     return readId >= (this.#readIds[0] ?? Number.POSITIVE_INFINITY);
   }
@@ -126,7 +126,7 @@ export class CoreDriver {
     this.#cancelTick = this.#clock.after(delayMs, () => {
       this.#recorder.recordTick(this.#clock.nowMs() - this.#tickDueAtMs, this.#core.log.lastIndex);
       this.#tickDueAtMs = Number.POSITIVE_INFINITY;
-      this.#runPass({ isTick: true });
+      this.#runPass({ isTimerPass: true });
     });
   }
 
@@ -140,10 +140,10 @@ export class CoreDriver {
   }
 
   /** Runs one pass. An exception, such as a failed assertion, stops the node cleanly, just like a disk failure. */
-  #runPass({ isTick } = { isTick: false }): void {
+  #runPass({ isTimerPass } = { isTimerPass: false }): void {
     if (this.#isStopped) return;
     try {
-      this.#stepAll(isTick);
+      this.#stepAll(isTimerPass);
       if (!this.#isStopped) this.#scheduleTick(this.#lastPassAtMs);
     } catch (error) {
       this.#fail(toRaftError(error));

@@ -60,8 +60,9 @@ export async function identifyMembers(
     const expectedIncarnation = existingMember === undefined ? null : findKnownIncarnation(existingMember, context);
     verifyIdentity(address, reportedIdentity, context.self, expectedIncarnation);
     const dispute = context.connection.transport.findDispute?.(reportedIdentity);
-    // A dispute means that the new node remembers this node with a different data directory, so its data is from an
-    // earlier cluster. If it joined, it would make every peer that it remembers differently stop.
+    // A dispute means that the new node remembers another data directory for this node (`asOf` is the new node's commit
+    // index). The new node's data is then from an earlier cluster. If it joined, each member whose data directory it
+    // remembers differently would conclude that it has lost its own data, and stop.
     if (dispute !== undefined && hasReplacedDataDir(context.core, dispute.asOf))
       throw createEarlierClusterDataError(address);
     // The node must support the cluster's current feature level.

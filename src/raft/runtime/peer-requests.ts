@@ -42,6 +42,7 @@ export class PeerRequests implements TransportHandlers {
     this.#deps = deps;
   }
 
+  /** Handles a peer's request. `isReachable` is whether this node can also connect to that peer. */
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void {
     const { driver, recorder, snapshotTransfer } = this.#deps;
     recorder.recordPeerMessage(from);

@@ -27,7 +27,7 @@ export class PendingRequests {
   readonly #reads: Waiters<LogIndex>;
   readonly #membershipChanges: Waiters<MembershipResult>;
   readonly #transfers: Waiters<TransferResult>;
-  /** In log order. */
+  /** The commands that are committed but not yet applied, in log order. */
   readonly #awaitingApply: CommittedCommand[] = [];
 
   constructor(clock: Clock, recorder: StatsRecorder) {

@@ -172,7 +172,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService.stop();
     const writeOutcome = await this.#driver.stop(STOP_WRITE_TIMEOUT_MS);
     await connection.transport.stop();
-    // If a write hangs (it has not `ended`), the files and the lock stay open until the process exits.
+    // If a disk write is still hanging after the timeout, keep the files and the lock until the process exits.
     if (writeOutcome === 'ended') await this.#closeStore(reason);
     else options.logger.warn('A disk write did not finish. The log was not closed cleanly.');
   }
@@ -364,7 +364,7 @@ async function readCommittedPage({ core, applier, machine, store }: LogPageDeps,
   return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
 }
 
-/** A state that cannot be encoded has no hash. A backup must still get the entries, which are then its only copy. */
+/** Returns undefined if the state cannot be encoded. A backup then has no snapshot, and still needs the entries. */
 function tryHash(machine: LogPageDeps['machine']): number | undefined {
   try {
     return machine.hash();

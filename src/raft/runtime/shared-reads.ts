@@ -22,7 +22,7 @@ interface ReadGroup {
   size: number;
 }
 
-/** Lets the linearizable reads that arrive between two passes of the core share one read index and one promise. */
+/** Groups linearizable reads. A group shares one read index and promise, and grows until the core sees its request. */
 export class SharedReads {
   readonly #deps: SharedReadsDeps;
   #group: ReadGroup | undefined;

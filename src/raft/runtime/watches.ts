@@ -108,7 +108,7 @@ class OpenWatch implements Watch {
     this.#onClose = onClose;
   }
 
-  /** Returns the next changes, or none as a heartbeat; undefined once closed. The first call does not wait. */
+  /** Returns the next update, or undefined once closed. A heartbeat has no changes. The first call does not wait. */
   async next(): Promise<WatchNews | undefined> {
     const { clock } = this.#deps;
     const isFirstCall = this.#phase === 'new';

@@ -65,7 +65,7 @@ export async function acquireLock(directory: string, processes: ProcessTable, de
   );
 }
 
-/** Reads a directory's lock, even of a dead holder. Undefined if missing, invalid, or copied from elsewhere. */
+/** Reads a lock, even if its holder is dead. Undefined if it is missing, invalid, or copied from another directory. */
 export async function readLock(directory: string): Promise<LockContent | undefined> {
   const content = parseLock(await readIfExists(join(directory, LOCK_FILE)));
   if (content === undefined) return undefined;
@@ -176,6 +176,7 @@ interface LockContext {
 
 async function tryAcquire(context: LockContext, content: LockContent): Promise<HeldLock | undefined> {
   const { directory } = context;
+  // Other processes connect to this Unix socket to check that the holder is alive.
   const stopListening = await listenAsHolder(directory, content.token);
   // The lock is created by a link or rename of this file, so that no process ever sees it half written.
   const newLockPath = join(directory, `${LOCK_FILE}.${content.token}`);

@@ -71,8 +71,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   if (conversionNotice !== undefined) warnings.push(conversionNotice);
   const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
   const outdatedBy = await outdatedMark.read();
-  // This node was found to run on an older copy of its data. Save that mark again to both of its files, `outdated`
-  // and `peers`: an earlier release wrote only `peers`, and `peers` may have been lost.
+  // The mark records that the peer `outdatedBy` found this node running on an older copy of its data. Save it again to
+  // both files, `outdated` and `peers`: an earlier release wrote only `peers`, and `peers` may have been lost.
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...recoveredLog.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;

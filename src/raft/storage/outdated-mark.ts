@@ -24,7 +24,7 @@ export class OutdatedMark {
     this.#peerMemory = peerMemory;
   }
 
-  /** Returns the peer that reported the data loss, or this node's id if that is unknown; undefined without a mark. */
+  /** Returns the peer that reported the data loss, or this node's id if the peer is unknown; undefined if no mark. */
   async read(): Promise<NodeId | undefined> {
     const fileBytes = await readSmallFile(this.#disk, OUTDATED_FILE, SMALL_BODY_BYTES_MAX);
     return findOutdatedReporter(this.#self, fileBytes, this.#peerMemory.recall(this.#self.id));

@@ -27,7 +27,7 @@ export interface RecoveredLog {
 /**
  * Reads the hard state and the log, repairs the effects of a crash, and makes everything that it returns durable,
  * because a killed process may have written data without a sync. Nothing is changed before all checks have passed.
- * Errors: `damaged`; `unsupported` if another version wrote it.
+ * Errors: `damaged`; `unsupported` if another version wrote the data.
  */
 export async function recoverLog(
   disk: Disk,
@@ -59,6 +59,7 @@ export async function recoverLog(
         `${savedTail.bytes} bytes were moved to ${directory}/${savedTail.path}.`,
     );
   }
+  // After a failed sync in an earlier process, the last frames may exist only in the page cache.
   await openSegment.rewriteTail(batchBytesMax);
   await commitHint.openForWriting();
   await disk.fsyncDir(LOG_DIRECTORY);

@@ -47,6 +47,7 @@ export class SnapshotFiles implements SnapshotStore {
     return undefined;
   }
 
+  /** Returns the metadata of a snapshot from the leader whose installation a crash has interrupted, if any. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     const index = names.map(parseInstallingName).find((parsedIndex) => parsedIndex !== undefined);
@@ -96,7 +97,7 @@ export class SnapshotFiles implements SnapshotStore {
       const indexes = await this.#listIndexes();
       const retainCount = options.kept();
       for (const oldIndex of indexes.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(oldIndex));
-      // `coveredThrough` is the index of the oldest retained snapshot.
+      // The log may be compacted through `coveredThrough`, the index of the oldest retained snapshot.
       return { bytes: fileBytes, coveredThrough: indexes.at(-retainCount) ?? INDEX_ZERO };
     });
   }

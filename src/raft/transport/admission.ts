@@ -19,7 +19,7 @@ export type Admission =
  * - `replaced`: it has a member's id, but another data directory.
  * - `outdated`: it was started on an older copy of its data.
  *
- * In the last two cases, the sender has lost votes and acknowledgements.
+ * A `replaced` or `outdated` sender may have forgotten votes that it cast and entries that it acknowledged.
  */
 export type AdmissionProblem = (typeof ADMISSION_PROBLEMS)[number];
 
@@ -114,12 +114,13 @@ export function hasRejoined(
   hello: Hello,
   context: Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'>,
 ): boolean {
-  // `memberAt` is the index of the sender's latest configuration that lists its data directory.
+  // `memberAt` is the index of the last configuration entry in the sender's log that lists the sender's incarnation.
   return hasOtherIncarnation(hello, context) && (hello.memberAt ?? 0) > context.selfHello.commitIndex;
 }
 
 /** Whether a restarted peer's data is older than what its previous process reported. */
 function hasOlderData(hello: Hello, remembered: RememberedPeer): boolean {
+  // `atStart` is what the peer found on disk when it started. The current values would hide a loss after catching up.
   const { term, lastIndex } = hello.atStart ?? hello;
   return hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex;
 }

@@ -53,12 +53,12 @@ export class DataFindings {
 
   /**
    * Reports that an admitted peer has found this node's data complete. `voters` lists the voters in the peer's
-   * configuration; it is omitted if the finding is only implied by the peer's reply to this node.
+   * configuration. It is omitted if the peer sent no finding, but implied one by accepting this node's request.
    */
   reportComplete(peerHello: Hello, voters?: VoterGroups): void {
     this.#deferred.delete(peerHello.id);
-    // If a voter's `replaced` finding is deferred, `voters` may be those of another cluster, in which this node's
-    // vote must not count.
+    // The core may use `voters` to let this node vote for the peer. Withhold them if one of them has a deferred
+    // `replaced` finding: they may be the voters of another cluster, in which this node's vote must not count.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
     this.#options.report(peerHello.id, 'complete', isDisputed ? {} : { voters });
   }

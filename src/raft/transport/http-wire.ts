@@ -40,7 +40,7 @@ const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
-/** Non-members name their own addresses, so the number of connection pools must be bounded. */
+/** Bounds the connection pools, because peers outside the configuration can announce any number of addresses. */
 const POOLS_MAX = 2 * MEMBERS_MAX;
 
 interface PeerPool {
@@ -128,6 +128,7 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
 
 export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
+/** Creates the routes that peers call. `rejectFormat1Peer` refuses peers on the first release (data format 1). */
 export function createPeerRoutes(
   id: NodeId,
   receive: WireMessageHandler,

@@ -10,7 +10,7 @@ import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
 import type { AdmissionContext } from './admission.ts';
 
-/** Who responded at a sender's address: the sender (`it`), or another process of the same node. */
+/** Which process responded at a sender's address: `'it'` is the sender, `'another process'` has the same node id. */
 type ProcessAtAddress = NonNullable<AdmissionContext['processAtAddress']>;
 
 /** Sends a greeting (only a hello) to an address. `onResult` gets the responder's hello, or undefined if none. */
@@ -132,7 +132,7 @@ export interface UnreachableSelf {
   readonly dataDir?: string | undefined;
   /** This node's certificate files, to name in the suggested command. Undefined without TLS. */
   readonly certificate?: readonly string[] | undefined;
-  /** With a majority, the other nodes can elect a leader and change this node's address. */
+  /** Whether the other nodes form a majority. If so, they can elect a leader and change this node's address. */
   readonly haveOthersMajority: boolean;
 }
 

@@ -1,6 +1,6 @@
 // Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft, a Go library. `conflict_index`,
-// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied` and `spare_bytes` are additions, which it
-// ignores.
+// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied` and `spare_bytes` are our additions, which that
+// library ignores.
 
 import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
@@ -120,7 +120,7 @@ class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
-/** Finds the sender's id, to quote it: Go writes ids as numbers up to 2^64-1, which `JSON.parse` would round. */
+/** Matches the sender's id, to turn it into a string: Go writes ids up to 2^64-1, which `JSON.parse` would round. */
 const SENDER_ID_PATTERN = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
 
 /** Returns undefined if the body is malformed. */

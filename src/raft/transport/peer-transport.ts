@@ -1,6 +1,7 @@
 // The Raft transport between peers. Every message carries a "hello": the sender's identity and progress, including
 // the ids of its data directory (`incarnation`) and of its process (`run`). A "greeting" is a message with only a
-// hello. A "finding", sent as `comparison`, is one node's verdict on whether another has lost data.
+// hello. A "finding", sent as `comparison`, is one node's verdict on whether another has lost data. A finding is
+// "deferred" while its reporter is not known to belong to this cluster. A "move" is a change of a member's address.
 
 import { assertNever } from '../../lib/assert.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -120,7 +121,7 @@ export class PeerTransport implements Transport {
       report: (...finding) => this.#handlers?.compared(...finding),
       isMember: (hello) => this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
       isSoleQuorum: () => options.isQuorum((voterId) => voterId === self.id),
-      // Warn only if this node is an initial member, which its null `incarnation` in the configuration shows.
+      // Warn only if this node is an initial member. The configuration has a null `incarnation` for those.
       onDeferred: (reporterId) =>
         this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId, options.dataDir)),
     });
@@ -133,13 +134,13 @@ export class PeerTransport implements Transport {
       self: { ...self, run },
       onDuplicateProcess: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
       onUnreachable: (url) => {
-        const canBeCorrected = options.isQuorum((id) => this.#reachability.isReachable(id));
+        const haveOthersMajority = options.isQuorum((id) => this.#reachability.isReachable(id));
         const node = {
           ...options,
           id: self.id,
           url,
           listensAt: options.listensAt(),
-          haveOthersMajority: canBeCorrected,
+          haveOthersMajority,
         };
         if (options.isRefused?.(url) !== true) options.logger.warn(describeUnreachableSelf(node));
       },
@@ -162,6 +163,7 @@ export class PeerTransport implements Transport {
 
   setMembers({ inForce, all }: KnownMembers): void {
     const { self, memory, wire } = this.#options;
+    // `inForce` is the current configuration, and takes precedence. `all` adds the members that are being removed.
     const members = new Map([...all, ...inForce].map((member) => [member.id, member]));
     const selfMember = members.get(self.id);
     const hasNewAddress = selfMember?.url !== this.#selfMember?.url;
@@ -228,6 +230,7 @@ export class PeerTransport implements Transport {
     const comparison = findComparisonAboutSelf(hello, selfHello);
     if (isDataLoss(comparison?.finding)) this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
     switch (admission.type) {
+      // No decision yet: this node must first probe the sender's address, or update its configuration.
       case 'unclear':
         this.#probeSender(hello, isFromLeader);
         return reply({ type: 'lost', hello: selfHello });
@@ -238,7 +241,7 @@ export class PeerTransport implements Transport {
           hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : selfHello,
         });
       case 'admitted':
-        // Probe a sender whose move is confirmed but unknown here: it may have moved before this node started.
+        // Probe a trusted address that is not in use here yet: the sender may have moved before this node started.
         if (this.#isMoveConfirmed(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
           this.#probeSender(hello, isFromLeader);
         break;
@@ -279,7 +282,8 @@ export class PeerTransport implements Transport {
       processAtAddress,
     };
     const admission = decideAdmission(hello, context);
-    // Record the sender only if its address was verified or its data directory is known: a request may claim any id.
+    // A request may claim any id. So record the sender only if the sender itself (`it`) has responded at its address,
+    // or if its data directory is known.
     const isIdentified = processAtAddress === 'it' || remembered?.incarnation === hello.incarnation;
     if (admission.type === 'admitted' && member !== undefined && !hasOtherIncarnation(hello, context) && isIdentified) {
       this.#rememberPeer(hello);
@@ -366,7 +370,7 @@ export class PeerTransport implements Transport {
     // A new process has replied at the member's address, so it needs no separate probe.
     if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.markVerified(hello.run);
     // `clusterLevel: 0` skips the version check. The leader must accept responses from a node whose version is too
-    // old, in order to send it the entry that upgraded the cluster, at which that node stops.
+    // old, in order to send it the entry that upgraded the cluster. That entry makes the old node stop.
     const admission = this.#admitAndRecord(hello, { isFromLeader: false, isResponse: true, clusterLevel: 0 });
     this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')

@@ -4,8 +4,8 @@ import type { Clock } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 
 /**
- * Greetings (probes) are sent every second. A gap this long means that this process was paused, so missing replies
- * say nothing about the peers.
+ * A node sends a greeting (a probe) to each member every second. A longer gap than this between two greetings means
+ * that this process was paused, so missing replies say nothing about the peers.
  */
 const PAUSE_THRESHOLD_MS = 2_000;
 

@@ -89,6 +89,7 @@ export class SelfAddressChecker {
       else if (attempt === SELF_ADDRESS_ATTEMPTS && url === currentUrl) onUnreachable(url);
       clock.after(SELF_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, urlSet));
     });
+    // Other hosts cannot connect to an address such as 0.0.0.0, even if this node's own probe succeeds.
     if (attempt === 1 && url === currentUrl && isWildcardUrl(url)) onUnreachable(url);
   }
 }

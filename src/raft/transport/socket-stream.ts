@@ -14,10 +14,10 @@ const KEEP_ALIVE_MS = 10_000;
 
 /**
  * Creates a `Dial` that connects to a node's HTTP server and switches to a raw stream. It uses CONNECT and not
- * `Upgrade`: a `node:http` server that listens for upgrades also loses the requests of clients that merely offer
- * HTTP/2.
+ * `Upgrade`, because `node:http` would also pass the upgrade listener the ordinary requests of clients that offer an
+ * upgrade to HTTP/2, and the request handler would never see them.
  *
- * `onTlsFailure` is called if a TLS problem prevents the connection. `problem` is a clause about the peer.
+ * `onTlsFailure` is called if a TLS problem prevents the connection. `problem` is the reason, for use in a message.
  */
 export function createSocketDialer(
   tls: TlsOptions | undefined,

@@ -97,6 +97,7 @@ export class StreamWire implements Wire {
     const key = `${purpose} ${url}`;
     const existing = this.#streams.get(key);
     if (existing !== undefined && !existing.isClosed) return existing;
+    // At the limit, close all streams. Those that are still needed reopen with their next message.
     if (this.#streams.size >= STREAMS_MAX) this.retain([]);
     const stream = new PeerStream(url, this.#dial);
     this.#streams.set(key, stream);
@@ -147,8 +148,8 @@ class PeerStream {
   }
 
   send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
-    // Open the connection with a greeting, because a peer accepts long frames only from an admitted sender. Only
-    // leaders send bulk data.
+    // Open the connection with a greeting, because a peer accepts long frames only after it has accepted a first
+    // message. A bulk message implies that this node is the leader.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
     if (this.#nextRequestId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
     const id = this.#nextRequestId;
@@ -187,6 +188,7 @@ class PeerStream {
     const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
       this.#peerHello = parseHello(decodeUtf8(frame.fields));
+      // Without TLS there is no certificate, so any id passes.
       const { certifiedId = this.#peerHello?.id } = this.#stream;
       return this.#peerHello !== undefined && this.#peerHello.id === certifiedId;
     }

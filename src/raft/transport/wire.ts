@@ -1,4 +1,4 @@
-// Under the peer transport, a `Wire` delivers messages and their replies, and a `Stream` carries bytes.
+// The two layers below the peer transport: a `Wire` delivers messages and their replies, and a `Stream` carries bytes.
 
 import type { Request, Response } from '../core/messages.ts';
 import type { PeerAddress } from '../model/configuration.ts';
@@ -9,7 +9,7 @@ import type { AdmissionProblem } from './admission.ts';
 export interface WireMessage {
   readonly hello: Hello;
   readonly message: Request | null;
-  /** Whether this is a greeting from a leader. For a Raft request, the type of the request shows that instead. */
+  /** Whether the sender of a greeting is a leader. For a Raft request, the request type shows this instead. */
   readonly isFromLeader?: boolean;
   /** The node id in the sender's certificate; undefined without TLS. */
   readonly certifiedId?: string | undefined;

@@ -278,7 +278,7 @@ export class ChaosRun {
     };
   }
 
-  /** Reads back all keys, recording the reads in the history. Returns the acknowledged keys that are missing. */
+  /** Reads back all keys and records the reads in the history. Returns the missing keys with an acknowledged write. */
   async #findLostWrites(acknowledgedWrites: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
     const client = this.#connect();

@@ -30,16 +30,16 @@ export class MachineWorkload {
   readonly #type: MachineType;
   readonly #start: Snapshot;
   readonly #entries: Entry[] = [];
-  #highestIndex = 0;
+  #highestAcknowledgedIndex = 0;
 
-  /** Errors: `usage` if no command can be drawn, and those of reading a snapshot. */
+  /** Throws `usage` if no valid random command can be generated. Also throws if fetching a snapshot fails. */
   static async create(cluster: Cluster, type: MachineType): Promise<MachineWorkload> {
     return new MachineWorkload(cluster, type, await fetchSnapshot(cluster, toTargetCluster(cluster).servers));
   }
 
   private constructor(cluster: Cluster, type: MachineType, start: Snapshot) {
     const definition = requirePresent(type.definition, 'a defined machine');
-    // A mistake in the file must show before the first fault.
+    // Try the machine's samples and its `restore` now, so that a mistake in them is reported before the first fault.
     const trialSampler = new CommandSampler(definition);
     for (let i = 0; i < TRIAL_COMMAND_COUNT; i++) trialSampler.draw(Math.random);
     type.create().restore?.(decodeSessionSnapshot(start.state).machineSnapshot, start.info.index);
@@ -55,12 +55,13 @@ export class MachineWorkload {
     try {
       while (!signal.aborted) {
         const command = this.sampler.draw(Math.random);
-        const call = { client: clientNumber, command: decodeUtf8(command), after: this.#highestIndex };
+        const call = { client: clientNumber, command: decodeUtf8(command), after: this.#highestAcknowledgedIndex };
         const result = await client.command(command).catch(toRaftError);
         if (!(result instanceof RaftError)) {
           this.sent.push({ ...call, result: { index: result.index, response: decodeUtf8(result.response) } });
-          this.#highestIndex = Math.max(this.#highestIndex, result.index);
+          this.#highestAcknowledgedIndex = Math.max(this.#highestAcknowledgedIndex, result.index);
           this.sampler.countResponse(command, result.response);
+          // Every command counts as a write in the statistics.
           options.onResponse('put');
         } else if (!NOT_APPLIED_CODES.has(result.code)) this.sent.push({ ...call, result: null });
         await sleep(Math.random() * PAUSE_MS_MAX, signal);
@@ -70,7 +71,7 @@ export class MachineWorkload {
     }
   }
 
-  /** Copies the log while the faults last, because snapshots replace it. `check` reports an error that persists. */
+  /** Copies new entries before the nodes compact them. Ignores errors: `check` reads again and throws on failure. */
   async followLog(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#readLog(0).catch(() => {});
@@ -94,7 +95,7 @@ export class MachineWorkload {
     return { ...verdict, problem };
   }
 
-  /** Reads at least one page, and up to `throughIndex`. */
+  /** Copies the next page of the cluster's log to `#entries`, and then more pages until it has `throughIndex`. */
   async #readLog(throughIndex: number): Promise<void> {
     const target = toTargetCluster(this.#cluster);
     const source = new BackupSource(target, await fetchClusterView(target, 0));

@@ -9,7 +9,7 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 export interface SentCommand {
   readonly client: number;
   readonly command: string;
-  /** The highest index that any client had been told when this command was sent. */
+  /** The highest index acknowledged to any client before this command was sent. The command must come after it. */
   readonly after: number;
   /** Null if no response arrived. */
   readonly result: { readonly index: number; readonly response: string } | null;
@@ -53,7 +53,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
     }
   }
   for (const [index, { command, session }] of applied) {
-    // Other programs may use the cluster meanwhile.
+    // Only unacknowledged entries remain. Skip those of other sessions: other programs may use the cluster too.
     if (!sessions.has(session)) continue;
     const unansweredCount = unansweredCounts.get(command) ?? 0;
     if (unansweredCount === 0) problem ??= `${command} is applied more often than it was sent, also at index ${index}.`;
@@ -81,10 +81,11 @@ function replayCommands(type: MachineType, { start, entries, ends }: CommandEvid
   compareNodes(start.info.index);
   for (const entry of entries) {
     const payload = decodePayload(entry.command);
+    // The `0` in both calls is the feature level, which a defined machine ignores.
     if (payload.kind === 'command') machine.apply(entry.index, payload.command, 0, payload.timeMs);
     if (payload.kind === 'session') {
       const result = machine.applyInSession(entry, payload, 0, 'timeMs' in payload ? payload.timeMs : 0);
-      // A retry has the index of the first attempt.
+      // Skip a retry, whose result has the index of the first attempt.
       if (result.type === 'answered' && result.index === entry.index) {
         const [command, response] = [decodeUtf8(payload.command), decodeUtf8(result.response)];
         applied.set(entry.index, { command, response, session: payload.place.session });

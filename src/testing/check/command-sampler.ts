@@ -7,10 +7,10 @@ import { encodeCall, getCallName } from '../../raft/defined/protocol.ts';
 
 const DRAWS_MAX = 1_000;
 
-/** How many commands to draw before a test, so that a mistake in any sample shows at once. */
+/** How many commands to draw before a test, so that a faulty input generator (`samples`) fails at once. */
 export const TRIAL_COMMAND_COUNT = 200;
 
-/** The inputs of a command without a sample. They are few, so that commands meet each other's ids and names. */
+/** The inputs for a command that has no generator. They are few, so that commands often use the same ids and names. */
 const DEFAULT_INPUTS = [undefined, null, true, -1, 0, 1, 2, 3, 1.5, '', 'a', 'b', [], [1, 'a'], {}, { id: 1 }];
 
 /** By command name: how often it returned, how often it threw, and how many inputs its schema refused. */
@@ -28,12 +28,13 @@ export class CommandSampler {
     for (const name of Object.keys(definition.commands)) this.counts[name] = { succeeded: 0, threw: 0, refused: 0 };
   }
 
-  /** Returns a command that its schema accepts. Throws `usage` if there is none, or if a sample fails. */
+  /** Returns a command that its schema accepts. Throws `usage` if it finds none, or if a generator throws. */
   draw(random: () => number): Uint8Array {
     let refusal = '';
     for (let i = 0; i < DRAWS_MAX; i++) {
       const command = this.#drawUnchecked(random);
       try {
+        // `correctCommand` normalizes the command, and throws if the schema refuses its input.
         return this.#validator.correctCommand(command);
       } catch (error) {
         refusal = getErrorMessage(error);

@@ -7,8 +7,7 @@ export type LinearizabilityVerdict =
   /** The search for this key exceeded its step limit. */
   | { readonly type: 'undecided'; readonly key: string };
 
-/** Per key. */
-const STEPS_MAX = 500_000;
+const STEPS_PER_KEY_MAX = 500_000;
 
 /**
  * Checks whether the operations can be ordered so that each takes effect at one instant between its call and its
@@ -58,7 +57,7 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
   return buildPrefix(low);
 }
 
-/** Removes each failed `cas`, which reveals little, and each unanswered write that no operation depends on. */
+/** Removes each unanswered write that no operation depends on, and each failed `cas`, which rules out one value. */
 function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
   const unanswered = operations.filter(({ outcome }) => outcome.type === 'unknown');
@@ -95,7 +94,7 @@ class OrderSearch {
     const choices: Choice[] = [];
     let candidates = this.#listCandidates();
     const untriedByDepth: (readonly number[])[] = [];
-    for (let steps = 0; steps < STEPS_MAX; steps++) {
+    for (let steps = 0; steps < STEPS_PER_KEY_MAX; steps++) {
       if (this.#unplacedAnsweredCount === 0) return 'linearizable';
       const [operationIndex, ...others] = candidates;
       if (operationIndex !== undefined) {

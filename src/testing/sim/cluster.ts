@@ -26,7 +26,7 @@ import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
 import { SimStreams } from './world/streams.ts';
 
-/** A copied node numbers its processes (`generation`) from here, so that they differ from the original's. */
+/** A node's `generation` identifies its process. A copy of a node counts from here, to differ from the original. */
 const COPY_FIRST_GENERATION = 1_000_000;
 
 export interface SimClusterOptions {
@@ -48,7 +48,7 @@ export interface SimClusterOptions {
   createTaps?(node: SimNode): readonly Tap[];
   /** Receives each applied command. If given, `SimCluster.applied` stays empty. */
   onApplied?(applied: AppliedCommand): void;
-  /** Called if no snapshot or hash can be taken after a command. */
+  /** Called if hashing or capturing the state throws after a command. */
   onUnsavableState?(detail: string): void;
   /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
@@ -289,7 +289,7 @@ export class SimCluster {
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
             const target = requirePresent(this.#findNode(url), `a node at ${url}`);
-            // All nodes of a run have the same commands.
+            // All simulated nodes support the same commands of a defined machine, so report this node's own.
             return { ...buildIdentity(target, this.id), levelMax: target.release, commands: networkNode.commands };
           },
           askUptime: async (id) => {
@@ -427,8 +427,9 @@ function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
 
 /**
  * Inspects the hellos (the header of each message) between a process and the network, and tells the taps when a peer
- * reports that this process lost data. With `hasOldRules`, the process imitates release 0.2.0: its hellos lack
- * `atStart` and `isOutdated`, and it ignores unsolicited reports of data loss.
+ * reports that this process lost data. A peer reports that in a refusal, or in the `comparison` of its own hello. With
+ * `hasOldRules`, the process imitates release 0.2.0: it ignores such a `comparison`, and neither sends nor reads the
+ * newer fields that reveal a data loss (`atStart`, `isOutdated`).
  */
 class HelloFilter {
   readonly #runId: string;

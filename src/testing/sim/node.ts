@@ -39,7 +39,7 @@ export interface SimNode {
   dataLosses: number;
   /** Whether the node's disk is an old copy, or an empty replacement for an initial member's disk. */
   hasLostData: boolean;
-  /** If the node's disk is an old copy, the peers that can detect this. Otherwise undefined. */
+  /** If the node's disk is an old copy, the peers that saw its later data and can thus detect the rollback. */
   witnesses: readonly SimNode[] | undefined;
   /** Whether the node handles data loss as release 0.2.0 does. Takes effect at its next start. */
   hasOldDataLossRules: boolean;
@@ -48,7 +48,7 @@ export interface SimNode {
   timing: Timing;
   /** Whether the node is an initial member. Otherwise it waits to be added. */
   isInitialMember: boolean;
-  /** Identifies the node's process. It increases at each start and crash; events of earlier ones are dropped. */
+  /** Identifies the node's process. Increases at each start and crash. Events of earlier processes are dropped. */
   generation: number;
   /** If true, new disk operations never complete. */
   isDiskHung: boolean;

@@ -16,7 +16,7 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** The number of client requests that got a response. */
   readonly answered: number;
-  /** Set for a defined machine. */
+  /** How often each command succeeded, threw or was refused. Set only for a machine from `defineMachine`. */
   readonly commands?: CommandCounts | undefined;
   /** Whether no node was eligible to lead, for a documented reason that needs `raft recover`. Not a violation. */
   readonly needsRecovery: boolean;

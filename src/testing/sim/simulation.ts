@@ -114,7 +114,7 @@ class Simulation implements LivenessContext {
   /** `majority` and `recovery` are the two healing phases. `stuck` means that the cluster needs `raft recover`. */
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
-  #needsRecovery = false;
+  #needsManualRecovery = false;
   #disaster: Disaster | undefined;
 
   constructor(options: RunOptions) {
@@ -237,7 +237,7 @@ class Simulation implements LivenessContext {
       linearizable,
       answered: sum(this.#clients.map(({ responseCount }) => responseCount)),
       commands: this.#options.machine?.sampler?.counts,
-      needsRecovery: this.#needsRecovery,
+      needsRecovery: this.#needsManualRecovery,
       disaster,
       plan,
       transcript: this.#transcript,
@@ -299,7 +299,10 @@ class Simulation implements LivenessContext {
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
-  /** A defined machine is hashed in slices. A node would report a false difference if it applied a command meanwhile. */
+  /**
+   * Fails if a node reports that a peer's state hash differs from its own. Nodes hash a defined machine (the only kind
+   * with a `sampler`) in several steps, so this catches a node that applies a command between two steps.
+   */
   #checkReportedDifferences(): void {
     if (this.#options.machine?.sampler === undefined) return;
     for (const { id, server } of this.cluster.nodes) {
@@ -332,7 +335,7 @@ class Simulation implements LivenessContext {
     if (this.#violation !== undefined) return;
     const prng = this.#derivePrng('majority');
     const majority = chooseMinimalMajority(this, prng);
-    // Count only writes sent after this time, by which any leadership transfer to a faulty node has started.
+    // The faults below may transfer leadership to a faulty node. Count only writes sent after such a transfer starts.
     const countFromMs = this.cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS;
     this.#phase = 'majority';
     this.#injector.heal();
@@ -391,7 +394,7 @@ class Simulation implements LivenessContext {
     const responsibleNodes = nodes ?? this.operator.activeNodes;
     if (needsRecovery(this, responsibleNodes)) {
       this.#phase = 'stuck';
-      this.#needsRecovery = true;
+      this.#needsManualRecovery = true;
       this.#disaster = captureDisaster(this.cluster, responsibleNodes, this.#checks.appliedCommands);
     } else
       this.#fail(
@@ -446,7 +449,7 @@ class Simulation implements LivenessContext {
   /** Records the first violation and closes the transcript, because everything later is a consequence. */
   #fail(kind: Violation['kind'], property: string, rawDetail: string): void {
     if (this.#violation !== undefined) return;
-    // Shorten the padding of the clients' values.
+    // The clients pad their values with underscores. Abbreviate that padding.
     const detail = rawDetail.replace(/_{9,}/g, '…');
     this.#log(`VIOLATION of ${property}: ${detail}`);
     this.#injectedFaults.push({ atMs: this.#getWallMs(), description: `VIOLATION of ${property}: ${detail}` });
@@ -498,7 +501,7 @@ class SimWatcher {
     const from = this.#seenThroughIndex === undefined ? {} : { from: logIndex(this.#seenThroughIndex + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
     const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
-      // `together` accepts several changes with the same index.
+      // With `together`, the watch also reports entries that change several keys, instead of failing at them.
       server.watch(selector, { ...from, together: true }),
     );
     try {

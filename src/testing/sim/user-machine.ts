@@ -16,7 +16,7 @@ export interface UserMachineModule {
   createMachine(): StateMachine | StateMachine['apply'];
   /** Returns a random command for the state machine. `random` returns numbers in [0, 1). */
   command(random: () => number): Uint8Array | string;
-  /** The source of `command` if the module exports a defined machine instead. */
+  /** Set if the module exports a defined machine instead of the two functions. `command` then draws from it. */
   readonly sampler?: CommandSampler;
 }
 

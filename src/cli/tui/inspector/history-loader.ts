@@ -1,4 +1,4 @@
-// Loads how the entry selected in the log inspector changed its key, and that key's previous and next change.
+// Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
@@ -86,6 +86,7 @@ export class EntryEffectLoader {
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#decodePayload(bytes);
     const operations = payload === undefined ? [] : listKeyOperations(payload);
+    // `storeKeyPosition` counts presses of `o`, which cycles through the keys that the entry writes.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
     return {

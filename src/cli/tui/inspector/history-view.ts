@@ -124,6 +124,7 @@ function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Li
   const lines =
     diffCache.get(change) ?? computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
   diffCache.set(change, lines);
+  // A diff of at most one removed and one added line would only repeat the summary.
   if (after !== null && fitsInSummary && lines.length <= 2) return [];
   return renderDiffHunks(lines);
 }

@@ -87,8 +87,8 @@ function handleFilterProgress(
   log: RowLookup,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
-  const [cursor, top] = [state.cursor + insertedAboveCount, state.listTop + insertedAboveCount];
-  return handleRowsAdded({ ...state, cursor, listTop: top, filter: { ...filter, scannedFraction } }, log);
+  const [cursor, listTop] = [state.cursor + insertedAboveCount, state.listTop + insertedAboveCount];
+  return handleRowsAdded({ ...state, cursor, listTop, filter: { ...filter, scannedFraction } }, log);
 }
 
 /** Completes a pending jump if its target has loaded. When following the log (`tail -f`), moves to the last row. */
@@ -149,7 +149,7 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
   if (state.helpTop !== undefined) {
-    // A key that does not scroll the help closes it.
+    // The help is open, and `helpTop` is its first visible line. Any key that does not scroll closes the help.
     const { size } = state;
     return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
   }
@@ -241,6 +241,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
       return searchForPattern(state, 'forward');
     case 'N':
       return searchForPattern(state, 'backward');
+    // Requests a jump to the next or previous entry that changes the selected key of the key-value store.
     case ']':
     case 'c':
       return { ...state, pendingJump: 'next change' };
@@ -271,7 +272,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
   }
 }
 
-/** Shows or hides the key-value state. Hiding it restores the layout if showing it opened the lower pane. */
+/** Shows or hides the key-value state in the lower pane. A pane that was opened for the state closes with it. */
 function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
   const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;

@@ -91,7 +91,7 @@ export interface InspectorState {
   readonly pendingKeys: string;
   /** The row that was selected before the last jump, as a row number of the unfiltered log. */
   readonly rowBeforeJump: number | undefined;
-  /** If the selected entry writes several keys, which one the detail pane explains: from 0, modulo their count. */
+  /** If the selected entry writes several keys, the position of the selected key. It wraps around at their count. */
   readonly storeKeyPosition: number;
   /** A jump that waits for indexing (to a log index or the end), or for a key's history (`KeyChangeJump`). */
   readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;

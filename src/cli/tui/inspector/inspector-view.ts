@@ -147,7 +147,7 @@ function formatEntryCount(
   selectionLabel: SelectionLabel | undefined,
 ): string {
   if (filter === undefined && selectionLabel === undefined) return formatCountWithNoun(entryCount, 'entry', 'entries');
-  // With an index range, `readCount` may cover only a part of the log.
+  // `readCount` counts the entries read, matching or not. With an index range, that may be only a part of the log.
   const suffix = filter === undefined && selectionLabel?.hasIndexRange === true ? ' read' : '';
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }

@@ -61,6 +61,7 @@ function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSi
   switch (kvState.type) {
     case 'state':
       return renderKvContents(kvState, { rows, columns, top });
+    // A machine other than the key-value store: its state is already lines of text.
     case 'machine': {
       const firstLine = Math.min(top, Math.max(0, kvState.lines.length - rows));
       const lines = kvState.lines.slice(firstLine, firstLine + rows).map((text) => line(text, 'plain'));

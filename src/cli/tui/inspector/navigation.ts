@@ -54,7 +54,7 @@ export function jumpIfFound(
   return row === undefined ? { ...state, message: notFoundMessage } : jumpRememberingOrigin(state, row, log);
 }
 
-/** Moves the cursor at the user's request, which stops following and cancels a deferred jump. */
+/** Moves the cursor at the user's request, which stops following new entries and cancels a deferred jump. */
 export function moveCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
   return setCursor({ ...state, isFollowing: false, pendingJump: undefined }, row, log);
 }

@@ -160,7 +160,7 @@ class Inspector {
     this.#state = reduceInspector(this.#state, event, this.#filter.rows);
   }
 
-  /** Applies the filter that the state requests. Its event changes the state, so repeat until there is none. */
+  /** Applies the filter that the state requests. Repeats while `sync` returns an event, which changes the state. */
   #syncFilter(): void {
     const event = this.#filter.sync(this.#state);
     if (event === undefined) return;
@@ -181,7 +181,7 @@ class Inspector {
   }
 
   async #readAndDraw(): Promise<void> {
-    // A read is already running, and repeats until it has caught up with the latest state.
+    // Do not start a second read: the running read repeats until it has caught up with the latest state.
     if (this.#isReading) return this.#redraw();
     this.#isReading = true;
     const drawTimer = setTimeout(() => this.#redraw(), PARTIAL_DRAW_DELAY_MS);

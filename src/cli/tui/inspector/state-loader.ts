@@ -19,7 +19,7 @@ export class KvStateLoader {
     this.#options = options;
   }
 
-  /** Returns the state after the selected row, the replay's progress, or a refusal. Undefined if it is hidden. */
+  /** Returns the state after the selected row, the replay's progress, or a refusal; undefined if the view is hidden. */
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
     const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (kvColumns === 0 || detailRows === 0) return undefined;

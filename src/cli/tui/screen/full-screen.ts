@@ -57,8 +57,8 @@ export class FullScreen {
 
   /**
    * The stream for Ink to write to. It works around three problems of Ink 6.8:
-   * - Before a frame, Ink moves the cursor up one line too few. This stream moves it to the upper left corner.
-   * - Ink erases after each line, which removes the last character of a full line. This stream erases before it.
+   * - Before a frame, Ink moves the cursor up, but stops one line short. This stream moves it to the top left instead.
+   * - Ink erases after it writes a line, which removes the last character of a full line. This stream erases first.
    * - Ink would draw the old frame on a resized screen. This stream hides resize events.
    */
   readonly inkOutput: NodeJS.WriteStream = Object.create(process.stdout, {

@@ -1,6 +1,6 @@
 export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
 
-/** A key that is not a printable character. It has one union member per name, so that `type` narrows it. */
+/** A key that is not a printable character. The type is a union over all key names, discriminated by `type`. */
 export type NamedKey = { readonly [Name in KeyName]: CtrlModifier & { readonly type: Name } }[KeyName];
 
 interface CtrlModifier {

@@ -55,7 +55,7 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
   }
 }
 
-/** Counts the rows available for the text: all but the legend, the status line and the empty last row. */
+/** Counts the rows left after the legend, the status line, and a last row that stays empty to prevent flicker. */
 function countTextRows({ legend }: Page, { rows }: TerminalSize): number {
   return Math.max(1, rows - 2 - legend.length);
 }

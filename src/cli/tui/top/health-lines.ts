@@ -115,7 +115,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
   ];
 }
 
-/** Renders a membership change in progress. On a short screen, problems take its place: the table shows it too. */
+/** Renders a membership change. Omitted on a short screen with problems, since the node table shows the change too. */
 export function renderMembershipChange(
   overview: ClusterOverview,
   { columns, isShortScreen }: HeaderLayout,

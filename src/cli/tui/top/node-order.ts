@@ -22,8 +22,8 @@ export function getNextSortKey(key: SortKey): SortKey {
 }
 
 /**
- * Returns the nodes by name, or else by descending value with unknown values last. Ignores the filter if it matches
- * no node (it may be meant for the events), or if the `output` page is open (it filters that page).
+ * Sorts the nodes by name, or by the chosen column in descending order with unknown values last. The same filter text
+ * also applies to the events and the `output` page, so it is ignored here if it matches no node or that page is open.
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,

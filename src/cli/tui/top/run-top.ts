@@ -124,7 +124,7 @@ class TopScreen {
         this.#overview = overview;
         this.#scheduleDraw();
       }
-      this.#readOutput().catch(this.#screen.fail);
+      this.#reloadNodeOutput().catch(this.#screen.fail);
       // Ink, the terminal UI library, is slow to load, so each screen session draws its first overview without it.
       if (screenWithInk !== this.#screen) await this.#screen.canvas.loadInk();
       screenWithInk = this.#screen;
@@ -145,7 +145,7 @@ class TopScreen {
     if (pendingAction?.phase === 'running' && previousAction?.phase !== 'running') {
       this.#runAction(pendingAction).catch(this.#screen.fail);
     }
-    if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#screen.fail);
+    if (event.type === 'key' && this.#state.page !== page) this.#reloadNodeOutput().catch(this.#screen.fail);
     this.#scheduleDraw();
   }
 
@@ -155,7 +155,7 @@ class TopScreen {
   }
 
   /** Reloads the selected node's process output, if its detail or output page is open. */
-  async #readOutput(): Promise<void> {
+  async #reloadNodeOutput(): Promise<void> {
     const { nodeFiles } = this.#request;
     const pageType = this.#state.page?.type;
     if (nodeFiles === undefined || (pageType !== 'output' && pageType !== 'node')) return;

@@ -13,7 +13,7 @@ import { fitLine, highlightSelected, type Line, type Span, type Style, span, tru
 import { measureText } from '../screen/text-width.ts';
 
 /** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
-const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {
+const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [symbol: string, label: string, style: Style]>> = {
   leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
   // The node runs, but is neither the leader nor following it.
@@ -107,7 +107,7 @@ function computeLabelWidth({ nodes }: ClusterOverview): number {
   return Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
 }
 
-/** Computes the width of the gutter, the area to the left of the lanes: marker, label and current value. */
+/** Computes the width of the gutter, the area to the left of the lanes: marker, label, current value and two spaces. */
 function computeGutterWidth(overview: ClusterOverview): number {
   return MARKER_WIDTH + computeLabelWidth(overview) + VALUE_WIDTH + 2;
 }

@@ -202,6 +202,7 @@ function renderKeyHints(state: TopState, overview: ClusterOverview): Line {
   return wrapSpans(hints, state.size.columns)[0] ?? [];
 }
 
+/** Renders what replaces the key hints in the status line, if anything: a prompt, a message or the active modes. */
 function renderNotice(state: TopState, atMs: number): Line | undefined {
   const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
   if (isTypingFilter) return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];

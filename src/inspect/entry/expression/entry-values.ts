@@ -54,8 +54,9 @@ export class WhereVariables {
   }
 
   /**
-   * Returns one set of values for each key that an entry changes. A range delete yields its first key and any of
-   * `candidateKeys` that it covers. For a native transaction, the values of the entry as a whole come first.
+   * Returns one set of variables for each key that an entry changes. A range delete does not list its keys, so it
+   * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. For a native
+   * transaction, the variables of the entry as a whole come first.
    */
   static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly WhereVariables[] {
     const wholeEntryValues = new WhereVariables(entry);
@@ -162,12 +163,12 @@ export class WhereVariables {
 
 export function parseKvPayload(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
-  // Parse by the rules of the newest feature level, unless the entry is in data format 1.
+  // Parse by the newest rules, unless the entry has no timestamp: then it is from the old data format 1.
   const parsed = parseKvCommandAtLevel(payload.command, getEntryFeatureLevel(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
 }
 
-/** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */
+/** Returns the operation in an entry of a `defineMachine` machine, such as `queue.add` or `queue:enable`. */
 export function findDefinedOperation(payload: AnyPayload): string | undefined {
   return 'command' in payload ? findCommandHead(payload.command) : undefined;
 }

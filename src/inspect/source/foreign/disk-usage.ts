@@ -40,7 +40,7 @@ async function measureFile(
   return usage && { file, ...usage };
 }
 
-/** Reports the bytes that a parser requests as progress. Some are read twice, so it can reach 100% early. */
+/** Measures progress by the bytes that a parser reads. It reads some twice, so progress can reach 100% early. */
 function* withProgress<T>(steps: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;
   let step = steps.next();

@@ -108,7 +108,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
           shouldMaskValues && changeDescription.text !== ''
             ? describeMaskedChange(changeDescription, change?.after)
             : changeDescription.text;
-        // A known revision proves that the change was applied, so no caveat is needed.
+        // The caveat says that the replay only assumed the change. A known revision proves that it was applied.
         const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
         return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
       },
@@ -123,7 +123,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   }
 }
 
-/** Records the range deletes of an entry. They can also remove keys that appear nowhere in the log. */
+/** Records an entry's range deletes, the changes with `isInDeletedRange`. They may remove keys that the log lacks. */
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
     const { key, isInDeletedRange } = change;

@@ -46,7 +46,7 @@ export class LogTimes {
     return this.#hints.length > 0;
   }
 
-  /** Call this in log order. An inexact hint older than the previous one is ignored: some requests arrive late. */
+  /** Call this in log order. Ignores an inexact hint that is older than the previous hint: its request arrived late. */
   addHint(index: bigint, hint: TimeHint): void {
     // A repeated index means that a new leader has overwritten the tail of the log.
     while ((this.#hints.at(-1)?.index ?? -1n) >= index) this.#hints.pop();
@@ -80,8 +80,8 @@ export class LogTimes {
   }
 
   /**
-   * Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. Unlike
-   * `TimeSearch`, this takes the first candidate if the clock went backwards.
+   * Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. If the
+   * clock went backwards and passed `timeMs` several times, the search stops at the first hint that is later.
    */
   findLastEntryAt(timeMs: number, lastIndex: bigint): LastEntryEstimate | undefined {
     if ((this.#fileEnds.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs) return { index: lastIndex };

@@ -16,7 +16,7 @@ interface ForeignReadOptions extends ReadOptions {
  *
  * In an append-only log, a new leader overwrites entries by appending the same indexes again. Unless
  * `marksOverwritten` is false, such entries are marked: in one pass if the log records its commit index, or else in
- * two. Only then is `onInitialState` called.
+ * two. `onInitialState` is called only if the log is append-only and `marksOverwritten` is not false.
  */
 export async function* readForeignBatches(
   location: LogLocation,

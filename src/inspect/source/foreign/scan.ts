@@ -5,7 +5,7 @@ import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile } from '../log-file.ts';
 import { runFileParser } from './server-files.ts';
 
-/** How often a file's tail is read again because of concurrent writes. */
+/** How many times a file's tail is read again because of concurrent writes. */
 const REREADS_MAX = 10;
 
 /**
@@ -29,6 +29,7 @@ export class ForeignScan {
       onEntry,
       onProblem: (problem) => {
         const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
+        // In an append-only format, damage at the end may be a write in progress. `readSegment` decides.
         if (format.canIndexesRepeat && isAtEnd) this.#deferredTailProblem = problem;
         else onProblem(problem);
       },

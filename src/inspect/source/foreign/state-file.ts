@@ -42,7 +42,7 @@ export async function checkStateFile(
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<StateFileCheck | undefined> {
-  const head = await readHeadOrNothing(path);
+  const head = await readHeaderOrEmpty(path);
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
@@ -76,21 +76,21 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
 }
 
 export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
-  const bucketNames = isBoltFile(await readHeadOrNothing(path)) ? await readBucketNames(path) : [];
+  const bucketNames = isBoltFile(await readHeaderOrEmpty(path)) ? await readBucketNames(path) : [];
   return STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
 }
 
 /** Reads the keys in a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
 export async function readStateFileKeys(
   path: string,
-  isRequested: (key: string) => boolean,
+  needsValue: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
   const readKeys = (await detectStateFormat(path))?.readKeys;
-  if (readKeys === undefined && !isGzip(await readHeadOrNothing(path))) return undefined;
+  if (readKeys === undefined && !isGzip(await readHeaderOrEmpty(path))) return undefined;
   const savedState =
     readKeys === undefined
-      ? await readBackupKeys(path, isRequested)
-      : await runFileParser(path, () => readKeys(isRequested));
+      ? await readBackupKeys(path, needsValue)
+      : await runFileParser(path, () => readKeys(needsValue));
   if (savedState !== undefined)
     return { index: savedState.index, term: savedState.term, items: savedState.replay.listItems() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
@@ -110,7 +110,7 @@ async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFile
   return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
 }
 
-function readHeadOrNothing(path: string): Promise<Uint8Array> {
+function readHeaderOrEmpty(path: string): Promise<Uint8Array> {
   return readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => EMPTY_BYTES);
 }
 
@@ -134,8 +134,8 @@ async function checkBackup(
 }
 
 /** Undefined if the file is damaged or is not a compressed backup. Errors: `not-permitted`, `disk-failed`. */
-async function readBackupKeys(path: string, isRequested: (key: string) => boolean): Promise<SavedReplay | undefined> {
-  const loader = new SnapshotLoader(isRequested);
+async function readBackupKeys(path: string, needsValue: (key: string) => boolean): Promise<SavedReplay | undefined> {
+  const loader = new SnapshotLoader(needsValue);
   const checker = new BackupChecker((bytes) => loader.feed(bytes));
   const { ok, facts } = checker.finish(await decompressIntoChecker(path, checker, () => {}));
   const { replay } = loader;

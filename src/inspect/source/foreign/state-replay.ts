@@ -40,7 +40,7 @@ export async function openStateReplay(
         const { frame } = item;
         if (appliedIndex === targetIndex) return;
         const isContiguous = frame.index === appliedIndex + 1n;
-        // Before the first entry: the log must continue from the saved state, or else start from an empty state.
+        // The first entry to apply must directly follow the saved state or, if there is none, an empty state.
         if (appliedIndex === start.index && (!isContiguous || (saved === undefined && startsFromNonEmptyState)))
           throw createUnknownStateError(location, skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isContiguous) throw createLogGapError(location, appliedIndex);
@@ -69,12 +69,12 @@ function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEnt
 async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
   targetIndex: bigint | undefined,
-  isRequested: StateRequest['needsValue'],
+  needsValue: StateRequest['needsValue'],
 ): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
   for (const candidate of (await format?.listSavedStates(createServerFiles(dirname(path)))) ?? []) {
     const isAfterTarget = targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
-    const saved = isAfterTarget ? undefined : await candidate.read(isRequested);
+    const saved = isAfterTarget ? undefined : await candidate.read(needsValue);
     const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
       return { saved, skippedIndexes };

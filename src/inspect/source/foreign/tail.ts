@@ -16,7 +16,7 @@ export class ForeignTailReader {
   readonly #scan: ForeignScan;
   #pendingItems: LogItem[] = [];
   #currentSegment: SegmentFile;
-  /** Identifies the state of the last file read, to detect a change. */
+  /** The path, size and mtime of the file that was read last. A poll skips that file if they are unchanged. */
   #lastFileFingerprint = '';
 
   constructor(location: LogLocation) {
@@ -31,7 +31,7 @@ export class ForeignTailReader {
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
     if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
-    // The current file may be gone: servers delete old files, and raft-wal also the newest one after a truncation.
+    // The current file may be gone: servers delete old files, and a truncation in raft-wal deletes the newest file.
     const { segments } = this.#location;
     const currentSegmentNumber = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
     const remainingSegments = segments.slice(currentSegmentNumber);
@@ -51,6 +51,7 @@ export class ForeignTailReader {
   #takeItems(segment: SegmentFile, logEndOffset: number): readonly TailItem[] {
     const items = this.#pendingItems.map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
+      // `canIndexesRepeat` marks the append-only formats. In those, damage at the end may be a write in progress.
       const isProvisional = isAtEnd && segment.format?.canIndexesRepeat === true;
       return { segment, item, isProvisional };
     });

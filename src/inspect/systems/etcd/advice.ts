@@ -35,7 +35,7 @@ export interface MemberCommandArgs {
   readonly restoreDirectory: string;
 }
 
-/** Collects what the suggested commands need. `files` are paths from `member/wal`, or `member/snap` without a log. */
+/** Collects the command arguments. `files.directory` is `member/wal` or, without a log, `member/snap`. */
 export async function collectMemberCommandArgs(
   log: CheckedLog | undefined,
   files: ServerFiles,

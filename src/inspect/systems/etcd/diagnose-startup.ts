@@ -22,7 +22,7 @@ const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
-  // For a single WAL file, the member's other files do not matter.
+  // `hasAllFiles` is false if only a single WAL file is checked. The member's other files do not matter then.
   const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
@@ -36,6 +36,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const commandArgs = await collectMemberCommandArgs(log, files, database);
   const remedySteps = {
     replace: suggestMemberReplacement(commandArgs, database),
+    // `true`: the member is already removed, so the steps omit `member remove`.
     'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(commandArgs, true)],
     none: [],
   }[failure?.remedy ?? 'replace'];

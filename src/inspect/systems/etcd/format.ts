@@ -66,7 +66,6 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   canIndexesRepeat: true,
   createClock: () => new EtcdClock(),
   recordsClusterId: true,
-  // All members have the same first entry.
   hasPerServerFirstEntry: false,
   createReader: (visitor) => new WalReader(visitor),
   measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.recordBytes ?? 0,
@@ -80,7 +79,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   listSavedStates: (files) => [
-    { read: (isRequested) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(isRequested)) },
+    { read: (needsValue) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(needsValue)) },
   ],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: FORCE_NEW_CLUSTER_RECOVERY,

@@ -84,7 +84,7 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   let operation: EtcdRequest['operation'] | undefined;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === HEADER_FIELD) header = decodeHeader(reader.readBytes());
-    // Only a membership change (raftpb.ConfChange) has an integer in a field other than 1.
+    // An integer in a field other than 1 means that this is a membership change (raftpb.ConfChange), not a request.
     else if (reader.isVarint && field !== 1) return undefined;
     // Skip field 1 (the ID in old releases) and field 2 (a v2 API request).
     else if (field <= 2) reader.skip();
@@ -93,7 +93,7 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   return reader.isValid && operation !== undefined ? { header, operation } : undefined;
 }
 
-/** Returns the request ID of a membership change or a v2 API request (a member sends one at startup), or 0n. */
+/** Returns the ID of a membership change or a v2 API request, or 0n. Members send a v2 request at startup. */
 export function decodeNonV3RequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
   return reader.readFieldNumber() === 1 && reader.isVarint ? reader.readUint64() : 0n;

@@ -20,6 +20,7 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
       `log files between ${sequenceGap.join(' and ')} are missing`,
       stopPoint?.error ?? 'file not found',
     );
+  // `stopPoint` is where etcd would stop reading its log. Without an `error`, etcd truncates the log there and starts.
   if (stopPoint?.error !== undefined) return createWontStartFailure('its log is damaged', stopPoint.error);
   if (lastIndex === undefined)
     return createWontStartFailure(

@@ -78,6 +78,7 @@ export class StartupWalReader {
     const lowWord = getUint32(window.bytes, offset - window.chunkOffset);
     const highWord = getUint32(window.bytes, offset - window.chunkOffset + 4);
     if (lowWord === 0 && highWord === 0) return 'end';
+    // The low 56 bits are the record's length. If the top bit is set, bits 56 to 58 count the padding bytes.
     const length = (highWord & 0xff_ffff) * 2 ** 32 + lowWord;
     const padding = highWord >= 2 ** 31 ? (highWord >>> 24) & 7 : 0;
     const endOffset = offset + LENGTH_FIELD_BYTES + length + padding;
@@ -119,6 +120,7 @@ export class StartupWalReader {
   }
 
   #acceptEntry(data: Uint8Array, file: string): string | undefined {
+    // raftpb.Entry: type = 1, index = 3, data = 4.
     const reader = new FieldReader(data);
     let type = 0;
     let index = 0;
@@ -147,7 +149,7 @@ export class StartupWalReader {
   }
 }
 
-/** Returns the last index after the snapshot and the WAL from `startFile` on; undefined if there is a gap. */
+/** Returns the last index after loading the snapshot and the WAL from `startFile`; undefined if entries are missing. */
 export function findLastEntryIndex(
   runs: readonly EntryRun[],
   snapshotIndex: number,

@@ -54,6 +54,7 @@ export class WalReader implements ForeignReader {
     this.#visitor = visitor;
   }
 
+  /** Whether `startsFromNonEmptyState` is final. */
   get isInitialStateKnown(): boolean {
     return this.#hasSeenClientRequest;
   }
@@ -94,7 +95,7 @@ export class WalReader implements ForeignReader {
 
   *#readRecords(file: ForeignFile, startOffset: number): ReadSteps<void> {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-    // Limit the work on files crafted to look like many long records.
+    // Limit the search for the next valid record after damage. A crafted file can look like many long records.
     const searchBudget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     // The offset at which the file's trailing zeros begin. It is computed at the first invalid record.
     let dataEnd = 0;
@@ -203,7 +204,7 @@ export class WalReader implements ForeignReader {
     return true;
   }
 
-  /** Either the stored checksum or the data of a record is damaged. The intact one gives the running CRC, so try both. */
+  /** Lists the possible running CRCs after a damaged record: its stored checksum or its data may still be intact. */
   #listPossibleCrcs(record: WalRecord | undefined): readonly number[] {
     if (record === undefined) return [];
     const { runningCrc } = this.#progress;
@@ -251,7 +252,7 @@ interface DamagedRegion {
   readonly isTail: boolean;
 }
 
-/** Decodes a message of integer fields. Other fields make the result empty, but are skipped in a snapshot record. */
+/** Decodes a protobuf message of integers. Returns `[]` if it has other fields, which only a snapshot may have. */
 function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];
   const reader = new FieldReader(data);

@@ -18,7 +18,7 @@ export const LENGTH_FIELD_BYTES = 8;
 /** The number of bytes needed to decode a `RecordHead`. */
 export const RECORD_HEAD_BYTES = 24;
 
-/** The largest message between members. Up to this size, etcd 3.5.5+ reads any record that fits in its file. */
+/** etcd's limit on a message between members. It bounds a record, which etcd 3.5.5+ limits only by its file size. */
 const DATA_BYTES_MAX = 512 * 1024 * 1024;
 
 const RECORD_TYPES = ['metadata', 'entry', 'state', 'crc', 'snapshot'] as const;

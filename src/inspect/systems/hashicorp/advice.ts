@@ -61,7 +61,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   ];
 }
 
-/** Summarizes `suggestLocalStateRecovery`. For Consul and Nomad, a backup may be newer than the last snapshot. */
+/** Names the recovery from a server's own state. For Consul and Nomad, a backup may be newer than its snapshot. */
 export function describeLocalStateRecovery(program: Program): string {
   return program === 'Vault'
     ? 'go on with vault.db, which has its data'
@@ -80,7 +80,7 @@ export function suggestLocalStateRecovery(
     const raftDirectory = `${directory}/raft`;
     const peersFileSteps = [
       `mkdir ${raftDirectory} && chown --reference=${directory} ${raftDirectory}`,
-      // The state lists the other servers too, and this server would wait for them.
+      // `vault.db` lists the other servers too. Without `peers.json`, this server would wait for them.
       suggestPeersFile(directory, port),
     ];
     return [

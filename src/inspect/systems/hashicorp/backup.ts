@@ -13,7 +13,7 @@ const CHECKSUMS_FILE = 'SHA256SUMS';
 /** The checksums encrypted with Vault's key. Only Vault writes this file. */
 const SEALED_CHECKSUMS_FILE = 'SHA256SUMS.sealed';
 
-/** The bytes retained of each file: enough to identify the program from `state.bin`, and all of the other files. */
+/** How much of each file is kept. The start of `state.bin` identifies the program; the other files fit entirely. */
 const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 
 /** A tar archive ends with this many blocks of zeros. */
@@ -57,7 +57,7 @@ export class BackupChecker {
   get program(): Program | undefined {
     if (this.#files.has(SEALED_CHECKSUMS_FILE)) return 'Vault';
     const state = this.#getFilePrefix(STATE_FILE);
-    // Both states start with a MessagePack map. Consul's has the key `LastIndex`; Nomad's is empty (0x80).
+    // The state starts with a MessagePack map. Consul's has the key `LastIndex` at byte 2; Nomad's is empty (0x80).
     if (decodeUtf8(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
     return state[0] === 0x80 ? 'Nomad' : undefined;
   }

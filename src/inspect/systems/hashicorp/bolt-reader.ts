@@ -24,7 +24,7 @@ interface TreeWalk {
   readonly meta: BoltMeta;
   /** The key at which the walk starts. Smaller keys are skipped. */
   readonly startKey: Uint8Array;
-  /** Handles the items of a leaf. Returns false to abort the walk, if a later transaction may have overwritten them. */
+  /** Handles a leaf's items. Returns false, which aborts the walk, if a later transaction may have reused the page. */
   readonly onLeaf: (items: readonly BoltItem[]) => ReadSteps<boolean> | boolean;
 }
 
@@ -79,7 +79,7 @@ export class BoltReader implements ForeignReader {
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
   }
 
-  /** Reads the buckets `conf` and `logs`. Returns false if a later transaction has superseded this one. */
+  /** Reads the buckets `conf` and `logs`. Returns false if a transaction after `meta` forces a restart. */
   *#readBuckets(meta: BoltMeta): ReadSteps<boolean> {
     // Pages with overflow are read twice, the first time to learn their length.
     this.#readBudgetBytes = 2 * this.#fileBytes + meta.pageSize;
@@ -112,7 +112,7 @@ export class BoltReader implements ForeignReader {
     });
   }
 
-  /** Walks a page tree in key order. Returns false if a later transaction has superseded this one. */
+  /** Walks a page tree in key order. Returns false if a transaction after `walk.meta` forces a restart. */
   *#walkTree(root: BucketRoot, walk: TreeWalk, depth = 0): ReadSteps<boolean> {
     // `root` is a page ID, or the page itself if the bucket is stored inline.
     const page = typeof root === 'number' ? yield* this.#readPage(root, walk.meta, depth) : root;

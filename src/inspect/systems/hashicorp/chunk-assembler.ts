@@ -62,7 +62,7 @@ export class ChunkAssembler {
   }
 }
 
-/** Returns undefined if the entry is not a chunk. In the message, command ID = 1, chunk number = 2, chunk count = 3. */
+/** Undefined if the entry is not a chunk. Protobuf fields: command ID = 1, number = 2, count = 3, extensions = 4. */
 function decodeChunkInfo({ extensions }: HashicorpEntry): ChunkInfo | undefined {
   const info = extensions.length === 0 ? undefined : ProtoMessage.decode(extensions);
   if (info === undefined || info.fieldNumbers.some((field) => field > 4)) return undefined;

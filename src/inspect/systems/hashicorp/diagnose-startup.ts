@@ -31,6 +31,7 @@ export async function diagnoseHashicorpStartup(
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
+  // If only one of the log's files was checked, only damage in that file allows a prediction.
   if (!log.hasAllFiles && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
@@ -99,8 +100,8 @@ async function findLogBehindState(
 ): Promise<string | undefined> {
   const isBehindState = (logEndIndex: bigint | undefined) =>
     logEndIndex !== undefined && stateIndex !== undefined && logEndIndex < stateIndex;
-  // Reread the log, because a running server may have written to both the log and the state in the meantime.
   if (readLastIndex === undefined || !isBehindState(lastEntry?.index)) return undefined;
+  // Reread the log, because a running server may have written to both the log and the state in the meantime.
   const lastIndex = await readLastIndex();
   if (!isBehindState(lastIndex)) return undefined;
   return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}`;

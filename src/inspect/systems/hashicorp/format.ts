@@ -86,7 +86,7 @@ export const RAFT_WAL: ForeignFormat = {
     }),
 };
 
-/** Builds `decodeEntry` from a store's record decoder. The earlier chunks of a split command are decoded first. */
+/** Builds `decodeEntry`. A large command is split over several entries, so its `earlierChunks` are decoded first. */
 function createEntryDecoder(
   decodeRecord: (bytes: Uint8Array) => {
     readonly storedEntry: HashicorpEntry | undefined;

@@ -8,13 +8,16 @@ interface StoredItem {
   readonly value: Uint8Array;
   /** The index of the entry that wrote the value; 0 if unknown. */
   readonly modifyIndex: bigint;
-  /** Set if the log cannot confirm the write's check-and-set: the index it expected, or -1 if it expected none. */
+  /** Set if the write is only assumed to have succeeded: its check-and-set index for this key, or -1 if it had none. */
   readonly assumedPreviousIndex?: bigint | undefined;
 }
 
 const CONDITION_ASSUMPTION = 'its condition held';
 
-/** Replays the key changes in the log of Vault, Nomad or another program built on hashicorp/raft. */
+/**
+ * Replays the key changes in the log of Vault, Nomad or another program built on hashicorp/raft. If the log does not
+ * show a key's earlier state, a check-and-set on that key is taken to have succeeded: its write is "assumed".
+ */
 export class KeyReplay implements ForeignReplay {
   readonly #items = new Map<string, StoredItem>();
   readonly #isRequested: (key: string) => boolean;
@@ -32,7 +35,7 @@ export class KeyReplay implements ForeignReplay {
     const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
     const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
-      // Two check-and-set writes cannot replace the same version: fail if the assumed write expected this index too.
+      // Only one check-and-set can replace a version, so this one fails if the assumed write expected the same index.
       if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.modifyIndex)
         return ifIndex === item.assumedPreviousIndex;
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);

@@ -28,7 +28,7 @@ export function getMessageType(data: Uint8Array): number {
   return (data[0] ?? 0) & TYPE_MASK;
 }
 
-/** Returns the bytes after the type byte. Unwraps a Consul config entry: a byte string of its kind and its fields. */
+/** Returns the encoded fields. In a Consul config entry they are nested in a byte string, after the entry's kind. */
 function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const wrapper = decodeMsgpack(body);

@@ -6,13 +6,13 @@ interface OperatorCommands {
   readonly statePaths: readonly string[];
   /** Text that tells the operator where to find a server's ID. */
   readonly idLocationHint: string;
-  /** The command does nothing if the server is no longer a member, as after a recovery to a cluster of one. */
+  /** Returns the command that removes a server. It does nothing if a recovery has already removed the server. */
   readonly removePeer: (id: string) => string;
   /** The default port on which the other servers reach this one. */
   readonly port: number;
   /** The steps that make an empty server a member after it has started. */
   readonly joinSteps: readonly string[];
-  /** The steps that start a server from its database alone; undefined if it must restore its snapshot as a backup. */
+  /** The steps that start a server from its database alone. Consul and Nomad must restore a snapshot instead. */
   readonly startFromStateSteps?: readonly string[];
   readonly restoreRunningCluster: (path: string) => string;
   readonly restoreNewCluster: (backup: string) => readonly string[];

@@ -10,7 +10,7 @@ export interface HashicorpEntry extends Position {
   readonly type: number;
   readonly data: Uint8Array;
   readonly extensions: Uint8Array;
-  /** When the leader appended the entry; undefined if the program is too old to record it. */
+  /** When the leader appended the entry; undefined if its version of hashicorp/raft did not record the time. */
   readonly timeMs: number | undefined;
 }
 

@@ -13,18 +13,18 @@ export async function listSavedStates(raftDirectory: string, files: ServerFiles)
   return [
     ...snapshots.map(({ path, index, term }) => ({
       index,
-      read: async (isRequested: (key: string) => boolean) => {
+      read: async (needsFullValue: (key: string) => boolean) => {
         if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
-        const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(isRequested));
+        const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(needsFullValue));
         return replay && { replay, index, term };
       },
     })),
-    { read: async (isRequested) => await files.read(vaultDatabasePath, () => readVaultKeys(isRequested)) },
+    { read: async (needsFullValue) => await files.read(vaultDatabasePath, () => readVaultKeys(needsFullValue)) },
   ];
 }
 
-function* loadReplayFromSnapshot(isRequested: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
-  const loader = new SnapshotLoader(isRequested);
+function* loadReplayFromSnapshot(needsFullValue: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
+  const loader = new SnapshotLoader(needsFullValue);
   for (let position = 0; ; ) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };
     loader.feed(chunk);

@@ -19,7 +19,7 @@ const SECRET_NAME_PATTERN = new RegExp(`${SECRET_KEYWORDS}|(?<![a-z])(?:pass|pwd
 /** Matches the PascalCase names of Consul's and Nomad's built-in fields. */
 const BUILT_IN_FIELD_PATTERN = /^[A-Z]\w*[a-z]\w*$/;
 
-/** Matches text that contains a secret: a private key, a URL with a password, `password = …`, or its JSON equivalent. */
+/** Matches text that contains a secret: a private key, a URL with a password, or `password = …` (also in JSON). */
 const SECRET_TEXT_PATTERN = new RegExp(
   `PRIVATE KEY-----|://[^\\s/:@]*:[^\\s/@]+@|(?:${SECRET_KEYWORDS})["']?\\s*[:=]\\s*["']?[^\\s"']`,
   'i',

@@ -14,7 +14,7 @@ export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): 
   const { completeCommand, timeMs } = payload;
   if (completeCommand === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
   const data = completeCommand ?? entry.command;
-  // Consul's peering messages contain secrets. Their description is safe, because it gives only their size.
+  // Consul's protobuf commands, such as peering, can contain secrets. Their description is safe: it gives only a size.
   if (isProtobufCommand(data))
     return createMaskedEntry(entry, concatBytes([data.subarray(0, 1), SECRET_MASK]), () => payload);
   const masked = maskMessage(data);
@@ -29,11 +29,11 @@ function maskMessage(data: Uint8Array): Uint8Array {
   const fields = decodeMsgpack(body);
   if (fields === undefined || measureMsgpack(body) !== body.length) return data;
   // A Consul config entry is one byte string that contains the config's kind and then the fields.
-  const isWrapped = fields instanceof Uint8Array;
-  const fieldBytes = isWrapped ? fields.subarray(measureMsgpack(fields)) : body;
-  const masked = maskFields(fieldBytes, isWrapped ? decodeMsgpack(fieldBytes) : fields);
+  const isConfigEntry = fields instanceof Uint8Array;
+  const fieldBytes = isConfigEntry ? fields.subarray(measureMsgpack(fields)) : body;
+  const masked = maskFields(fieldBytes, isConfigEntry ? decodeMsgpack(fieldBytes) : fields);
   if (masked === fieldBytes) return data;
-  const kindBytes = isWrapped ? fields.subarray(0, measureMsgpack(fields)) : undefined;
+  const kindBytes = isConfigEntry ? fields.subarray(0, measureMsgpack(fields)) : undefined;
   return concatBytes([
     data.subarray(0, 1),
     kindBytes === undefined ? masked : encodeMsgpackString(concatBytes([kindBytes, masked])),
@@ -54,7 +54,7 @@ function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8A
   return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedUpToOffset)]);
 }
 
-/** Finds the secret values in a message, in order. They are views of the message's bytes. */
+/** Returns the secrets in order, as views of the message's bytes. `path` (dotted) and `name` identify the field. */
 function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8Array[] {
   if (value instanceof Uint8Array)
     return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];

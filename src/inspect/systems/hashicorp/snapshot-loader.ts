@@ -11,7 +11,7 @@ import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
 import { HashicorpReplay } from './program-replay.ts';
 
-/** A decoded row, or the number of bytes needed to decode it. If that many are present, the row is damaged. */
+/** A decoded row, or the number of bytes needed to decode it. A number within the available bytes means damage. */
 type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } | number;
 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
@@ -30,8 +30,8 @@ export class SnapshotLoader {
   #decodeRow: ((bytes: Uint8Array) => RowOrNeededBytes) | undefined;
   #isDamaged = false;
 
-  constructor(isRequested: (key: string) => boolean) {
-    this.#replay = new HashicorpReplay({ isComplete: true, isRequested });
+  constructor(needsValue: (key: string) => boolean) {
+    this.#replay = new HashicorpReplay({ isComplete: true, isRequested: needsValue });
   }
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
@@ -93,7 +93,7 @@ export class SnapshotLoader {
     const length = varintBytes + messageBytes;
     if (length > bytes.length) return length;
     const row = ProtoMessage.decode(bytes.subarray(varintBytes, length));
-    // In a Vault row, key = 1 and value = 2.
+    // In a Vault row, field 1 is the key and field 2 the value. A row has no modify index, so pass 0.
     const apply = () => row && this.#replay.keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
     return row === undefined ? 0 : { length, apply };
   }

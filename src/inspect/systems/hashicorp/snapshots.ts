@@ -20,7 +20,7 @@ export interface StartupState {
   readonly path: string | undefined;
   /** The index of the last entry applied to the state; undefined if there is no intact state. */
   readonly index: bigint | undefined;
-  /** Whether the server would exit at startup, because it has a state but none that is intact. */
+  /** Whether the server would exit at startup, because it finds a snapshot or database, but no intact one. */
   readonly preventsStart: boolean;
   /** The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown. */
   readonly servers?: string | undefined;

@@ -31,7 +31,7 @@ export interface OperationParameter {
   readonly schema: Schema<never>;
 }
 
-/** The schemas of a request or response body, by media type. */
+/** The schemas of a request or response body, by media type. `Schema<never>` stands for any schema. */
 export type BodySchemas = Readonly<Record<string, { readonly schema: Schema<never> }>>;
 
 export const TEXT_CONTENT: BodySchemas = { 'text/plain': { schema: string } };

@@ -22,7 +22,7 @@ const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses
 const STARTUP_WAIT_SUGGESTION =
   'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.';
 
-/** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
+/** Reports the endpoints that belong to another cluster. All other rules look at one cluster only. */
 export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
@@ -86,7 +86,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   return [{ code: isOutageCertain ? 'no-quorum' : 'out-of-reach', nodes: missing, message, suggestions }];
 };
 
-/** Returns a sentence if no responding voter has a leader. Unreachable members may still have one. */
+/** Says that the responding voters have no leader, if that is so. Unreachable members may still follow a leader. */
 function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
   if (runningVoters.length === 0 || runningVoters.some(({ reported }) => reported?.hasLeader === true)) return '';
   return ` ${formatNodeNames(runningVoters)} ${runningVoters.length === 1 ? 'has' : 'have'} no leader.`;
@@ -112,9 +112,9 @@ export const findMissingMembers: EtcdRule = (observation, { explained }) => {
       if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeProbeFailure([member]);
       const isUnresponsive = member.probeFailure?.type === 'silent';
-      // The other members get no response either, so the fault is not on this host.
-      const isLostToPeers = !isUnresponsive && member.isConnected === false;
-      const peersNote = isLostToPeers ? ', and the other members get nothing from it' : '';
+      // If the other members have no connection to this member either, the fault is not on this host.
+      const isUnheardByPeers = !isUnresponsive && member.isConnected === false;
+      const peersNote = isUnheardByPeers ? ', and the other members get nothing from it' : '';
       const subject = member === leader ? `${member.name}, the last leader,` : member.name;
       const leaderNote = member === leader ? ' There is no other leader yet.' : '';
       return {
@@ -162,9 +162,9 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
   if (partitioned.length === 0) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
   const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`;
-  const isLostToPeers = partitioned.every(({ isConnected }) => isConnected === false);
-  // A member that is lost to its peers may still follow the leader, with only its responses being lost.
-  const message = isLostToPeers
+  const isUnheardByPeers = partitioned.every(({ isConnected }) => isConnected === false);
+  // If its peers do not hear from a member, it may still follow the leader: perhaps only its responses are lost.
+  const message = isUnheardByPeers
     ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
     : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
   const suggestions = [...suggestTwoWayPeerTest(partitioned[0], leader), diskSuggestion];
@@ -178,15 +178,15 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explained, et
   if (first === undefined || disconnectedFollowers.some((member) => explained.has(member))) return [];
   // A single disconnected follower is probably cut off from a member that an earlier rule has reported.
   if (second === undefined && observation.running.some((member) => explained.has(member))) return [];
-  const closedMember = findMemberClosedToPeers(observation);
-  if (closedMember !== undefined && !explained.has(closedMember) && !disconnectedFollowers.includes(closedMember)) {
-    const message = `The other members cannot connect to ${closedMember.name} at ${closedMember.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
-    const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${closedMember.id} --peer-urls=URL`);
+  const unreachable = findMemberUnreachableByPeers(observation);
+  if (unreachable !== undefined && !explained.has(unreachable) && !disconnectedFollowers.includes(unreachable)) {
+    const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
+    const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
     const suggestions = [
-      ...suggestPeerTest(first, closedMember),
-      `${updateCommand}   # if ${closedMember.name} has another address`,
+      ...suggestPeerTest(first, unreachable),
+      `${updateCommand}   # if ${unreachable.name} has another address`,
     ];
-    return [{ code: 'partition', nodes: [closedMember], message, suggestions }];
+    return [{ code: 'partition', nodes: [unreachable], message, suggestions }];
   }
   const message =
     second === undefined
@@ -198,7 +198,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explained, et
 };
 
 /** Finds a member to which several peers all fail to connect. Its own outgoing connections may still work. */
-function findMemberClosedToPeers({ running }: EtcdObservation): EtcdMember | undefined {
+function findMemberUnreachableByPeers({ running }: EtcdObservation): EtcdMember | undefined {
   const links = running.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   return running.find(({ id, peerUrls }) => {
     const incoming = links.filter(({ labels }) => labels.Remote === id);

@@ -82,7 +82,7 @@ function suggestCompactAndDefrag(
     ({ pollResult }) => getGauge(getLatestMetrics(pollResult), 'etcd_debugging_mvcc_compact_revision') ?? 0,
   );
   const isCompacted = revision <= Math.max(0, ...compactedRevisions);
-  // Send the compaction to a full member: only the member that receives it waits for it to finish.
+  // Send the command to a full member: `--physical` waits for the compaction only on the member that is addressed.
   const [firstFullMember] = fullMembers.filter(isMemberRunning);
   const compactCommand = etcdctl(
     firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
@@ -135,7 +135,10 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
 };
 
-/** Returns the members whose data hash differs from the majority's at the same generation and revision. */
+/**
+ * Returns the members whose data hash differs from the majority's. Two hashes are comparable only if they have the
+ * same revision and `generation`, a counter that the poller increments whenever the data may have changed.
+ */
 function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
     const { hash } = member.pollResult;

@@ -7,7 +7,7 @@ import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGa
 import type { EtcdMember, EtcdObservation, RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
-/** Median fsync time that risks elections and timeouts. Our nodes use 40 ms, but etcd has no such bucket. */
+/** A median fsync time that risks elections and timeouts: etcd's histogram bound nearest to our own limit, 40 ms. */
 const SLOW_DISK_MS = 32;
 
 /** Fewest writes needed to judge a disk. With fewer, one slow write would decide. */
@@ -19,7 +19,7 @@ const SLOW_LINK_MS = 50;
 /** A member is behind if it lacks this many entries. etcd compacts its log, so such a member may need a snapshot. */
 const LAG_WARNING_ENTRIES = 1_000;
 
-/** The lag at which a learner can still be promoted. In a busy cluster it never has the latest writes. */
+/** The largest lag at which a learner counts as caught up. In a busy cluster, a learner always lags a little. */
 const LEARNER_LAG_ENTRIES_MAX = 100;
 
 /** Returns the durations of a member's WAL fsyncs between its last two readings. Empty with fewer readings. */
@@ -56,7 +56,7 @@ export const findSlowEtcdDisks: EtcdRule = ({ running, leader }, { etcdctl }) =>
   });
 };
 
-/** Returns the bucket's bounds in milliseconds. etcd records one smoothed sample every 30 s. */
+/** Returns the bounds in ms of the median's histogram bucket. etcd records one smoothed round trip every 30 s. */
 export function findMedianRoundTripBucket(
   from: EtcdMember | null,
   to: EtcdMember,

@@ -22,7 +22,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
     return [{ code: 'other-cluster', nodes: foreignNodes, message, suggestions: ['raft cluster status'] }];
   }
-  // If no node has ever committed an entry, they probably never formed a cluster.
+  // If neither our nodes nor the foreign ones have ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted =
     foreignNodes.every(({ probeFailure }) => probeFailure?.isResponderNew === true) &&
     respondingNodes.every(({ report }) => report.status.commitIndex === 0);
@@ -108,7 +108,7 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
 
 /** Reports nodes whose address is taken by another program or node. */
 export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  // If there is a report, other members reach the node and have relayed it.
+  // Skip a node that counts as running despite the failed probe: other members reach it and have relayed its report.
   const displaced = nodes.filter((node) => !isRunning(node) && hasProbeFailure(node, 'stranger', 'foreign'));
   return displaced
     .filter((node) => !explained.has(node))
@@ -120,11 +120,11 @@ export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet
     }));
 }
 
-/** Another member responds at the address of `node`, and may have replaced it permanently. */
+/** Suggests a next step if another member responds at the address of `node`, and so may have replaced it. */
 function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const responder = nodes.find(({ id }) => id !== null && id === node.probeFailure?.responderId);
   if (responder === undefined || node.id === null) return [];
-  // The other node also answers at its own address, so the hostname may resolve to the wrong host.
+  // The responder has a different address of its own, so the hostname of `node` may resolve to the wrong host.
   if (responder.url !== node.url)
     return [`getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?`];
   return [`raft config remove ${node.id}   # if ${responder.name} has replaced it`];
@@ -187,7 +187,7 @@ export function findRejectedCertificates(
     });
 }
 
-/** `suspectRejecterName` is set if the side that rejected the node may itself have the wrong certificate. */
+/** `suspectRejecterName` names the side that rejected the node, if that side may itself have the wrong certificate. */
 function suggestCertificateFix(
   node: ObservedNode,
   cause: DenialCause | undefined,

@@ -1,7 +1,7 @@
 // Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
 // unresponsive leader, frequent elections, and unfinished membership changes. `explained` holds the nodes that an
 // earlier rule has reported. `unresponsiveLeader` is a leader that a majority hears from but whose report is
-// unavailable.
+// unavailable. `isCutByUser` means that `raft cluster partition` is blocking links.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
@@ -40,7 +40,7 @@ const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
   fallbackText: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/** For nodes that have lost data. Compares all logs, because each may have entries that the others lack. */
+/** Suggested if nodes have lost data. The command compares all logs: each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
   localClusterArgs: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
   fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
@@ -179,7 +179,7 @@ export function findPartitionedFollowers(
 ): readonly Finding[] {
   if (leader === null) return [];
   const leaderNodes = nodes.filter(({ report }) => report === leader);
-  // The leader may have just been paused, in which case its report is stale.
+  // A node that `isLate` has not answered this poll yet, so its report is old. A late leader may have just been paused.
   if (leaderNodes.some(({ isLate }) => isLate)) return [];
   // A node with a slow or hung disk does not respond to the leader either, but that is not a partition.
   const hasSlowDisk = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
@@ -255,7 +255,7 @@ function findFormerLeaderId({ leader, nodes }: Observation): string | undefined 
   return typeof lastContactMs === 'number' && lastContactMs < leaderForMs ? undefined : formerLeaderId;
 }
 
-/** A busy node may respond only to the leader. False if stopped or paused, which the leader may not know yet. */
+/** A busy node may answer the leader but not our probe. False if it is stopped or paused: the leader notices later. */
 function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport | null): boolean {
   if (probeFailure?.type === 'stopped' || probeFailure?.type === 'paused') return false;
   return leader?.status.members.find((member) => member.id === id)?.isHeard === true;

@@ -22,7 +22,7 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
   return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
-/** Reports nodes that reject a certificate as expired or not yet valid, though this host's clock disagrees. */
+/** Reports nodes that reject a certificate as expired or not yet valid, although it is valid by this host's clock. */
 export function findClocksRejectingCertificates({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
     // `limitMs` is the end of the validity period if the certificate was rejected as expired, otherwise its start.

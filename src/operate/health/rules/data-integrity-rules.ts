@@ -40,7 +40,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
 
-/** Reports members that were started on an older copy of their data, or without any. */
+/** Reports members with an older copy of their data, or with none. Skips nodes that earlier rules `explained`. */
 export function findOutdatedNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !explained.has(node));
   return outdated.map((node) => {
@@ -66,7 +66,7 @@ function hasLostLog({ report }: ObservedNode): boolean {
   return report?.stats.disk.isLogLost === true;
 }
 
-/** Marks the nodes that lost their log as stopped, because what they acknowledge is lost when they exit. */
+/** Marks the nodes that lost their log as stopped, because the entries that they acknowledge are not durable. */
 export function markLostLogsAsDown(observation: Observation): Observation {
   const nodes = observation.nodes.map(
     (node): ObservedNode => (hasLostLog(node) ? { ...node, report: null, state: 'stopped' } : node),

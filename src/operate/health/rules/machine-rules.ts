@@ -4,7 +4,10 @@ import { canMachinesMix, describeMachine, UNNAMED_MACHINE } from '../../../raft/
 import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 
-/** Reports members whose machines cannot work together, and blames those that differ from `membershipSource`. */
+/**
+ * Reports members whose machines cannot work together. It blames those that differ from `membershipSource`: the
+ * leader, or else the node with the newest configuration.
+ */
 export function findOtherMachines(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const members = listMemberNodes(observation).filter((node) => isRunning(node) && !explained.has(node));
   const machines = members.map(getMachine);
@@ -15,7 +18,7 @@ export function findOtherMachines(observation: Observation, explained: ReadonlyS
   return [{ code: 'machines-differ', nodes, message, suggestions: [suggestion] }];
 }
 
-/** Reports unnamed machines beside named ones. They work together, but only the user knows if they are the same. */
+/** Reports a mix of unnamed and named machines. The mix is allowed, but only the user knows if they are the same. */
 export function findUnnamedMachines(observation: Observation): readonly Finding[] {
   const members = listMemberNodes(observation).filter(
     (node) => isRunning(node) && canMachinesMix(getMachine(node), UNNAMED_MACHINE),

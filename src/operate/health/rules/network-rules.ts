@@ -90,7 +90,7 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
   return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`;
 }
 
-/** Reports latency so high that a few late messages cause an election. Skips nodes that are already `explained`. */
+/** Reports latency so high that a few late messages cause an election. Skips nodes that an earlier rule reported. */
 export function findSlowNetwork(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader } = observation;
   if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];
@@ -103,7 +103,7 @@ export function findSlowNetwork(observation: Observation, explained: ReadonlySet
     `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
     `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
   ];
-  // Without a leader, list no node: that would suppress the finding of `findMissingLeader`.
+  // Without a leader, list no node: `findMissingLeader` reports nothing if an earlier finding lists a node.
   return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];
 }
 

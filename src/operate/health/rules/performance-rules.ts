@@ -61,6 +61,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const nodeLabel = `${node.name}${isLeader ? ', the leader,' : ''}`;
     // With a delayed event loop, the write may only have been waiting for the CPU.
     const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= CPU_WAIT_LOOP_DELAY_MS;
+    // `writingForMs` is how long the current disk write has taken so far.
     const isWriteStuck = stats.writingForMs >= STUCK_WRITE_MS;
     const symptom = isWriteStuck
       ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`

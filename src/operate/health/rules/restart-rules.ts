@@ -24,11 +24,12 @@ interface RestartingNode {
 /** Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited. */
 export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
-    // Take the highest count: a peer sees only restarts since its own start. `lastMs` is the latest one's age.
+    // Take the highest count, because a peer knows only of the restarts since its own start.
     const { count, withinMs, lastMs } =
       collectRestartsSeenByPeers(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
     const stableAfterMs = Math.min(STABLE_AFTER_MS, (STABLE_AFTER_INTERVALS * withinMs) / count);
+    // `lastMs` is the time since the last restart.
     return count < RESTARTS_MIN || lastMs > stableAfterMs ? [] : [{ node, count, withinMs }];
   });
 }

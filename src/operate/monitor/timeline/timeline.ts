@@ -35,7 +35,7 @@ export function findLaneNode(
 const MISSED_INTERVALS_MAX = 5;
 
 /** These limits keep a timeline within a few megabytes, however long the cluster is watched. */
-const STEPS_MAX = 10_000;
+const THROUGHPUT_STEPS_MAX = 10_000;
 const PERIODS_MAX = 5_000;
 
 /** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
@@ -79,7 +79,7 @@ export class Timeline {
   #highestCommitConfirmedAtMs = 0;
 
   constructor({ intervalMs }: { readonly intervalMs: number }) {
-    // Assume at least a second, so that a poll that a slow node delays does not count as an unobserved gap.
+    // Assume at least a second: a slow node can delay a poll, and that delay must not count as an unobserved gap.
     this.#intervalMs = Math.max(intervalMs, SECOND_MS);
   }
 
@@ -110,13 +110,16 @@ export class Timeline {
     const commit = findHighestCommitSample(overview);
     if (!isContinuous) this.#steps.push(...reconstructSteps(overview, previousAtMs));
     else if (atMs > previousAtMs) this.#steps.push(this.#buildStep(overview, commit));
-    if (this.#steps.length > STEPS_MAX) this.#steps = downsampleSteps(this.#steps);
+    if (this.#steps.length > THROUGHPUT_STEPS_MAX) this.#steps = downsampleSteps(this.#steps);
     if (commit !== undefined) this.#recordCommit(commit);
     this.#firstOverviewAtMs ??= atMs;
     this.#lastOverviewAtMs = atMs;
   }
 
-  /** Ignores a lower index at first: a new leader may learn of a commit late. If it lasts, a backup was restored. */
+  /**
+   * Updates the highest commit index. Ignores a brief drop, because a new leader may learn of a commit late. Accepts a
+   * lasting drop, which means that a backup was restored.
+   */
   #recordCommit(commit: CommitSample): void {
     const highest = this.#highestCommit?.index ?? 0;
     const isAccepted =
@@ -140,7 +143,7 @@ export class Timeline {
   #buildStep({ atMs, history }: ClusterOverview, commit: CommitSample | undefined): ThroughputStep {
     const fromMs = this.#lastOverviewAtMs;
     const previousCommit = this.#highestCommit;
-    // Use the times of the responses, not of the overviews: the delay between them varies when a node is slow.
+    // Use the times of the responses, not of the overviews: a slow node delays an overview by a varying amount.
     const seconds = ((commit?.atMs ?? 0) - (previousCommit?.atMs ?? 0)) / SECOND_MS;
     const isRateKnown = commit !== undefined && previousCommit !== undefined && seconds > 0;
     const latencies = history.commitP99Ms

@@ -44,7 +44,7 @@ export class LogMaintenance {
     }
   }
 
-  /** Only warns of deleted or replaced log files: this node has them open, and may hold the last copy of the state. */
+  /** Warns if the log files were deleted or replaced. The node runs on: its open files may be the last copy. */
   async checkFiles(): Promise<void> {
     const wasLogMissing = this.#isLogMissing;
     try {

@@ -20,7 +20,7 @@ export interface SnapshotTransferDeps {
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
   readonly #deps: SnapshotTransferDeps;
-  /** The sender, term and index of the incoming snapshot. A change restarts the transfer: the file may differ. */
+  /** The sender, term and index of the incoming snapshot. A new key may mean another file, so start again. */
   #transferKey = '';
   #receivedBytes = 0;
   #isWriting = false;
@@ -73,6 +73,7 @@ export class SnapshotTransfer {
       await snapshots.receive(index, offset, data);
       return offset + data.length;
     }
+    // `received` makes the file durable, and returns undefined if it is damaged.
     const snapshot = await snapshots.received(index);
     // The snapshot was taken at a cluster feature level that this version does not support.
     if ((snapshot?.level ?? 0) > core.options.levelMax)

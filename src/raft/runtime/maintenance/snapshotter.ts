@@ -101,6 +101,7 @@ export class Snapshotter {
     void this.#takeSnapshot(halfSpareBytes < intervalBytes);
   }
 
+  /** Takes a snapshot even if none is due. Called when the newest snapshot on disk is found to be damaged. */
   replaceDamaged(): void {
     if (!this.#isSaving && !isSendingSnapshot(this.#deps.core)) void this.#takeSnapshot(false);
   }
@@ -109,7 +110,7 @@ export class Snapshotter {
     return this.#deps.applier.appliedBytes - this.#appliedBytesAtSnapshot;
   }
 
-  /** Saves a snapshot. No entry is applied between the call and the capture of the state. */
+  /** Saves a snapshot of the state as it is at the time of the call. */
   async #takeSnapshot(isLowOnSpace: boolean): Promise<void> {
     const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
@@ -120,7 +121,7 @@ export class Snapshotter {
       const chunks = machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // How many snapshots to retain. A callback, because a transfer of the previous one may start during the save.
+        // How many snapshots to retain. A callback, because a peer may start receiving the old snapshot meanwhile.
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
         pause: createPacer(clock),
       });

@@ -6,8 +6,9 @@ export const RECENT_SECONDS = 5;
 export const HISTORY_SECONDS = 60;
 
 interface BucketTotals {
+  /** The number of samples in each bucket, cumulative since the histogram was created. */
   readonly counts: Float64Array;
-  /** The longest duration recorded in that second. */
+  /** The longest duration recorded since the previous totals. */
   readonly maxMs: number;
 }
 

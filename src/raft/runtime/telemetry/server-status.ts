@@ -42,7 +42,7 @@ export function buildServerStatus(server: {
     lastIndex: core.log.lastIndex,
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
-    // A log index, despite its name. Clients of the first release only pass it back to open a session.
+    // A log index, not a time. Clients of the first release never interpret it: they send it back to open a session.
     logTimeMs: applier.lastApplied,
     isOutdated: outdatedBy !== undefined,
     // `outdatedBy` is the node that detected this node's data loss. It is reported only if it is a peer.
@@ -121,7 +121,9 @@ export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['st
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: getApplicableIndex(core),
     stateHashes,
+    // The index of the latest configuration that lists this node's incarnation.
     memberAt: findMembershipIndex(core),
+    // Set until a majority has confirmed that this node has lost no data.
     isUnproven: isDataConfirmed(core) ? undefined : true,
     isOutdated: core.outdatedBy === undefined ? undefined : true,
   };

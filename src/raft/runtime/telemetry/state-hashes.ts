@@ -8,12 +8,12 @@ import type { StateDifference } from '../../stats.ts';
 
 const HASH_INTERVAL_ENTRIES = 1_024;
 
-/** A live state is hashed at ever rarer indexes as it grows, so that it costs at most this many bytes per entry. */
+/** Hashing a live snapshot reads the whole state. The interval grows to keep within this many bytes per entry. */
 const HASHED_BYTES_PER_ENTRY = 16;
 
 type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listLiveChunks'>>;
 
-/** See `Applier.readLiveState`. */
+/** Reads the chunks of a live snapshot, and pauses applying meanwhile so that the state does not change. */
 interface LiveStateReader {
   readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void>;
 }

@@ -19,6 +19,7 @@ import { PeerRestarts } from './peer-restarts.ts';
 /** The last log index is sampled once a second, to estimate the age of the entries that a peer lacks. */
 const INDEX_SAMPLES_MAX = 3_600;
 
+/** The most unanswered requests to peers whose send times are kept, to measure round trips. */
 const TIMED_REQUESTS_MAX = 1_024;
 
 /**
@@ -44,7 +45,7 @@ const EVENTS_MAX = 300;
 
 /** A disk write or a process pause that takes this long is recorded as an event. */
 const SLOW_EVENT_MS = 500;
-const SLOW_EVENT_INTERVAL_MS = 10_000;
+const SLOW_EVENT_INTERVAL_MS_MIN = 10_000;
 
 type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
@@ -320,7 +321,7 @@ class EventHistory {
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
     const nowMs = this.#clock.nowMs();
-    if (tookMs < SLOW_EVENT_MS || nowMs - this.#lastSlowEventAtMs[what] < SLOW_EVENT_INTERVAL_MS) return;
+    if (tookMs < SLOW_EVENT_MS || nowMs - this.#lastSlowEventAtMs[what] < SLOW_EVENT_INTERVAL_MS_MIN) return;
     this.#lastSlowEventAtMs[what] = nowMs;
     this.#add({ type: 'slow', what, tookMs });
   }

@@ -59,7 +59,8 @@ export function needsRecovery({ operator, getDurableState }: LivenessContext, no
     if (voterState === undefined || isSeeminglyWiped(voterState) || isLogBehind(lastPosition, voterState.lastPosition))
       return false;
     if (!hasTruncatedTail(voterState)) return true;
-    // A node with a truncated tail votes only for a log that reaches the truncated entry.
+    // A node with a truncated tail refuses to start if it is the sole voter. Otherwise it votes only for a log that
+    // reaches the truncated entry. That entry's term is unknown, but at most `startTerm`, the node's term at its start.
     const canStart = !isSoleVoter(getVoterGroups(voterState.latestConfiguration.configuration), id);
     return (
       canStart && !isLogBehind(lastPosition, { index: voterState.hardState.abstainThrough, term: voterState.startTerm })

@@ -19,8 +19,8 @@ export class LostDataCheck implements Tap {
   readonly #fail: (detail: string) => void;
   /**
    * A peer's report that this node lost data. `dataLosses` is the node's count of disk replacements at that time.
-   * `state` goes from `heard` to `promised` once the node has responded to a later request. Until then a crash may
-   * make the node forget the report, as with a vote.
+   * In state `heard`, the node may still forget the report in a crash. Once the node responds to a later request, it
+   * must have persisted the report, as it must persist a vote before responding, and the state becomes `promised`.
    */
   #lossReport: { readonly reporterId: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' } | undefined;
   #knewOfLossAtLastPoll = false;
@@ -44,7 +44,7 @@ export class LostDataCheck implements Tap {
   onDataLossReported(reporterId: NodeId, finding: Finding): void {
     const { hasLostData, isInitialMember, dataLosses } = this.#node;
     if (this.knowsOfDataLoss || !hasLostData) return;
-    // A report of a replaced disk counts only from a member: a non-member may be left from a deleted cluster.
+    // `replaced` (an unexpected data directory) counts only from a member: other peers may be from a deleted cluster.
     const { configuration } = this.#nodeCheck.durable?.latestConfiguration ?? {};
     const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
     if (finding === 'outdated' || (finding === 'replaced' && isInitialMember && isMember))
@@ -61,7 +61,7 @@ export class LostDataCheck implements Tap {
     };
   }
 
-  /** Call it periodically while the node is running and not paused. */
+  /** Call this periodically while the node runs unpaused. A node has one full period to step down after a report. */
   checkStatus({ role, isOutdated }: ServiceStatus): void {
     if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
     if (this.#knewOfLossAtLastPoll && role !== 'follower')

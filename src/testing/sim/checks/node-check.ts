@@ -15,20 +15,21 @@ import type { PersistBatch, Tap } from '../taps.ts';
 import { DurableState, isLogBehind, type LogPosition } from './durable-state.ts';
 import type { ReportViolation, TermCheck } from './term-check.ts';
 
-/** Checks that what a node tells its peers matches its disk. Clients would notice only after further faults. */
+/** Checks that a node's messages match its disk. Clients would notice a mismatch only after further faults. */
 export class NodeCheck implements Tap {
   readonly #node: SimNode;
   readonly #termCheck: TermCheck;
   readonly #fail: ReportViolation;
   /** What the node has on disk. Undefined before its first start. */
   durable: DurableState | undefined;
+  /** How many requests the node has received from leaders. */
   leaderRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
   #lastPositionBeforeTruncation: LogPosition | undefined;
   /** The last entry that the node acknowledged, and the term of the leader that received the acknowledgement. */
   #lastAcknowledged: { readonly leaderTerm: number; readonly entry: LogPosition } | undefined;
-  /** The highest term in any response that the node has received. */
+  /** The highest term in any response that the node has received: now, and at the last call of `checkStatus`. */
   #highestResponseTerm = { current: 0, atLastCheck: 0 };
 
   constructor(node: SimNode, termCheck: TermCheck, fail: ReportViolation) {
@@ -58,7 +59,7 @@ export class NodeCheck implements Tap {
     if (!this.#isVoteDurable(currentTerm, votedFor))
       this.#fail('durability', `has forgotten term ${currentTerm} or its vote`);
     const { snapshot, truncateFrom = Number.POSITIVE_INFINITY, hardState } = previous.pendingWrite ?? {};
-    // A snapshot that was being installed has replaced the old log, so no entry of that log is required.
+    // If the node stopped during a snapshot's installation and has that snapshot now, the old log need not survive.
     if (snapshot !== undefined && current.hasEntry(snapshot)) return;
     const lastRequiredEntry = previous.getPosition(Math.min(previous.lastIndex, truncateFrom - 1));
     // A node may truncate a durable entry at startup only if it records the entry's index in `abstainThrough`.

@@ -82,7 +82,7 @@ export class SafetyChecks {
           const isMembershipChanging =
             durable.latestConfiguration.index !== configurationIndexAtStart ||
             collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
-          // Ignore the old voters: a leader leaves a joint configuration before it writes the next one.
+          // Ignore the old voters: the disk may still show a joint configuration that the leader has already left.
           return (
             isMembershipChanging ||
             hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leaderId || wasReached(id))

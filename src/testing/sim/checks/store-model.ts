@@ -17,7 +17,7 @@ export class StoreModel {
   readonly changes: ModelChange[] = [];
   readonly #fail: ReportViolation;
   readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
-  /** By lease id: the lease must not expire earlier. */
+  /** The earliest time at which each lease may expire, by lease id. */
   readonly #leaseValidUntilMs = new Map<number, number>();
   readonly #leaseExpiredAtMs = new Map<number, number>();
   /** The leases that are queued for the workload's single lock. The first one holds the lock. */
@@ -114,7 +114,7 @@ export class StoreModel {
   }
 }
 
-/** Parses a client's command, which is JSON or the text form `put KEY VALUE`. */
+/** Parses a client's command, which is JSON or the text `put KEY VALUE`. `set` is the simulator's synonym of `put`. */
 function parseCommand(text: string): KvCommand {
   const [, key, value] = /^put (\S+) (.*)$/s.exec(text) ?? [];
   if (key !== undefined && value !== undefined) return { op: 'put', key, value };

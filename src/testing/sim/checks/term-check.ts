@@ -39,7 +39,7 @@ export class TermCheck {
     votes.set(voter, candidate);
   }
 
-  /** Forgets a node's votes for itself. No other node counts them, so it may vote again in those terms. */
+  /** Forgets the self-votes of a node that lost its data. Only that node counted them, so it may vote again. */
   onDataLoss(id: NodeId): void {
     for (const { votes } of this.#terms.values()) if (votes.get(id) === id) votes.delete(id);
   }

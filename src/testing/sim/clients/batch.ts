@@ -14,7 +14,7 @@ import { serveRequest } from './forward.ts';
 
 /** Sends concurrent calls to one node, through the production code that batches and serves them. */
 export class SimBatch {
-  /** The lowest sequence number of the batch's commands. */
+  /** The batch's first sequence number. Its commands acknowledge only the responses to commands before it. */
   readonly acknowledgedBelow: number;
   readonly #batcher: CallBatcher;
   readonly #timeoutMs: number;
@@ -43,7 +43,7 @@ export class SimBatch {
   async #send(body: Uint8Array, place: SessionPlace | undefined) {
     const result = await this.#batcher.send(
       { server: '', body, place, timeoutMs: this.#timeoutMs, signal: undefined },
-      false,
+      /* isRetry */ false,
     );
     if (result.type === 'failed') throw new Error(result.reason);
     if (result.status !== 200) throw parseErrorBody(result.body);

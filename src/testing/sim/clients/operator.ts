@@ -43,7 +43,7 @@ export class SimOperator {
   #joiningNodes: SimNode[] = [];
   readonly #stoppedSinceMs = new Map<SimNode, number>();
   #nextRequestAtMs = 0;
-  /** The log index of `members`. A deposed leader may have an earlier configuration that looks like the target. */
+  /** The log index of `members`. A target counts as reached only at a higher index: a deposed leader may be stale. */
   #configurationIndex = 0;
 
   constructor(cluster: SimCluster, log: (text: string) => void) {

@@ -34,7 +34,7 @@ interface SentCommand {
 /** `not-done` if the command definitely had no effect; `unknown` if it may have been applied. */
 type SendResult = CommandResult | 'not-done' | 'unknown';
 
-/** A simulated client that sends requests, one at a time or in a batch, to arbitrary nodes, and records them in the history. */
+/** A simulated client. It sends requests to arbitrary nodes, singly or in batches, and records them in the history. */
 export class SimClient {
   readonly #clientNumber: number;
   readonly #options: SimClientOptions;
@@ -83,7 +83,7 @@ export class SimClient {
     if (choice < 18) return await this.#sendSeries();
     if (choice < 19) return await this.#resendEarlierCommand();
     if (choice < 21) return await this.#sendBatch();
-    // Otherwise send a transaction on one or two keys, which usually expire with a lease.
+    // Otherwise write one or two keys in a transaction. It usually has a TTL, so that the keys expire.
     const changes = ['a', 'b']
       .slice(nextInteger(prng, 0, 1))
       .map((name) => ({ op: 'put', key: `brief/${name}`, value: this.#generateValue() }));
@@ -170,7 +170,7 @@ export class SimClient {
       const result = await server.command(command, { place });
       this.#options.checks.requests.onResponse(command, result);
       // Until the upgrade is finished, a node of the next release must reject `set` before it reaches the log.
-      // Sessions are exempt: the response may be cached from an attempt that the old release accepted.
+      // A command in a session is exempt: its response may be cached from an attempt that the old release accepted.
       const isRejectedOnApply =
         this.#options.command === undefined &&
         place === undefined &&
@@ -210,7 +210,10 @@ export class SimClient {
     if (sendResult === 'not-done') for (const command of pending) checks.requests.onRejected(command);
   }
 
-  /** Returns the session id and the next sequence number. Odd-numbered clients have no session. */
+  /**
+   * Returns the session id and the next sequence number, or undefined for an odd-numbered client, which has no session.
+   * The cluster may discard its cached responses to the sequence numbers below `acknowledgedBelow`.
+   */
   #takeSessionPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
     if (this.#clientNumber % 2 === 1) return undefined;
     return {

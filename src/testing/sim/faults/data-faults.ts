@@ -47,13 +47,14 @@ export const DATA_FAULTS = {
   'last-entry': {
     description: 'comes back with a wrong bit in its last entry',
     isPossible: mayLoseData,
-    inject: (injector, node) => corruptLogTail(injector, node, { before: 0, bit: 7 }),
+    inject: (injector, node) => corruptLogTail(injector, node, { bytesFromEnd: 0, bit: 7 }),
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /** Data losses combined with the circumstances that make them hardest to detect. */
 export const DATA_SCENARIO_FAULTS = {
-  // Rolls a node back, and for a while keeps it from connecting to the witnesses.
+  // Rolls a node back, and for a while keeps it from connecting to the witnesses. Skips a node that imitates release
+  // 0.2.0 (`hasOldDataLossRules`).
   'hidden-copy': {
     description: 'will come back with the disk that it has now, and those who know will refuse its connections',
     isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
@@ -89,7 +90,10 @@ export const DATA_SCENARIO_FAULTS = {
       injector.edgeCaseClient.sendZeros(node);
       injector.after(durationMs % 60, () => {
         if (random % 2 === 0 && mayLoseData(injector, node))
-          corruptLogTail(injector, node, { before: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES, bit: random >>> 2 });
+          corruptLogTail(injector, node, {
+            bytesFromEnd: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES,
+            bit: random >>> 2,
+          });
         else injector.restart(node);
       });
     },
@@ -124,11 +128,11 @@ function restoreOldCopyAfter(
   });
 }
 
-/** Restarts a node with one bit flipped. `before` is the distance in bytes from the log's last non-zero byte. */
+/** Restarts a node with one bit flipped. `bytesFromEnd` counts back from the log's last non-zero byte. */
 function corruptLogTail(
   injector: FaultInjector,
   node: SimNode,
-  { before, bit }: Readonly<Record<'before' | 'bit', number>>,
+  { bytesFromEnd, bit }: Readonly<Record<'bytesFromEnd' | 'bit', number>>,
 ): void {
   injector.damageAndRestart(node, () => {
     const files = node.disk.copyFiles();
@@ -136,7 +140,7 @@ function corruptLogTail(
     const path = segments.sort().at(-1) ?? '';
     const lastDataOffset = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
     if (lastDataOffset >= 0)
-      injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, lastDataOffset - before), bit));
+      injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, lastDataOffset - bytesFromEnd), bit));
   });
 }
 

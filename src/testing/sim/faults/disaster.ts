@@ -129,6 +129,7 @@ class RecoveryTrial {
         disaster.disks[i],
         'the disk of a node',
       );
+      // `damageDisk` only replaces the node's files with the given ones.
       this.#cluster.damageDisk(node, files);
       node.isInitialMember = isInitialMember;
       node.diskWipeCount = diskWipeCount;
@@ -216,6 +217,7 @@ class RecoveryTrial {
       const violation = appliedCheck.check(each);
       if (violation !== undefined) return fail(CHECKED_PROPERTY, violation.detail);
     }
+    // `restoredAt` is the index of the snapshot that the node had loaded when it applied the probe write.
     const { restoredAt = 0, restoredHash } = requirePresent(
       applied.find(({ command }) => areBytesEqual(command, PROBE_COMMAND)),
       'the write',

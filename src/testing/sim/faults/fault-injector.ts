@@ -49,9 +49,9 @@ export class FaultInjector {
     this.operator = operator;
     this.edgeCaseClient = client;
     this.healthyNetwork = cluster.network;
-    // No rule can stop a node that runs on an old copy of its disk and reaches only peers that cannot detect the
-    // rollback (docs/GUARANTEES.md). So until the node is told of its loss, let it reach only its `witnesses`, the
-    // peers that can detect it.
+    // If a node runs on an old copy of its disk, only its `witnesses`, the peers that saw its later data, can detect
+    // the rollback. Safety is not guaranteed if it forms a majority without them (docs/GUARANTEES.md). So block its
+    // links to all other peers until it has learned of its data loss.
     const isHiddenFromPeer: LinkBlocker = (rolledBackNode, peer) =>
       rolledBackNode.witnesses?.includes(peer) === false && rolledBackNode !== peer && !knowsOfDataLoss(rolledBackNode);
     cluster.isLinkBlocked = (from, to) =>

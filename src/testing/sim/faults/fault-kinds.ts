@@ -7,7 +7,7 @@ import { DATA_FAULTS, DATA_SCENARIO_FAULTS, mayLoseData } from './data-faults.ts
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
 
-/** Long enough, in simulated time, for a change of members and for its leader to step down for lack of a majority. */
+/** How long the `successor` fault blocks links: enough for the membership change and for the leader to step down. */
 const SUCCESSION_MS = 4_000;
 
 /** The faults that any run can have: crashes, network and disk problems, membership changes and data loss. */
@@ -214,11 +214,12 @@ export const UPGRADE_FAULTS = {
 
 /**
  * Rare faults, and sequences that single faults almost never produce by chance. If a run includes one of these kinds,
- * it injects that kind repeatedly. They are drawn last, so adding a kind here leaves most seeds unchanged.
+ * it injects that kind repeatedly. They are drawn after the groups above, so a new kind leaves most seeds unchanged.
  */
 export const SCENARIO_FAULTS = {
   flood: {
     description: 'is cut off, and gets many commands that it cannot commit',
+    // The fault waits until a node reaches this point in its work, and then hits that node.
     moment: 'heartbeat',
     inject: (injector, node, { durationMs, random }) => {
       const { cluster, edgeCaseClient } = injector;
@@ -266,12 +267,12 @@ export const SCENARIO_FAULTS = {
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /**
- * Sequences that are each drawn from a random stream of their own, so adding a kind here changes only the seeds that
- * include it.
+ * Fault sequences that each have their own random number generator, so adding a kind here changes only the runs that
+ * include that kind.
  */
 export const INDEPENDENT_FAULTS = {
-  // The old voters get the configuration that removes them, but cannot commit it. The node still needs their votes,
-  // and its log is behind theirs, so only a removed node can become leader (dissertation 4.2.2).
+  // The old voters get the configuration that removes them, but cannot commit it. The remaining node still needs
+  // their votes, and its log is behind theirs, so only a removed node can become leader (dissertation 4.2.2).
   successor: {
     description: 'shall be the only member, and is cut off just before the change ends',
     isPossible: ({ cluster, operator }, node) =>

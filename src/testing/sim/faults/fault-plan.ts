@@ -54,6 +54,7 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...(hasUpgrades ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
     ...sample(Object.keys(SCENARIO_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
     ...(Object.keys(INDEPENDENT_FAULTS) as FaultKind[]).flatMap((kind) => {
+      // Each of these kinds has its own generator, so that adding a kind does not change the other faults of a seed.
       const ownPrng = createPrng(`${kind} ${seed}`);
       return nextChance(ownPrng, 0.05) ? drawFaults(ownPrng, [kind], 5_000, durationMs) : [];
     }),

@@ -24,7 +24,7 @@ export function getSimCommandLevel(command: Uint8Array): number {
 
 /**
  * The key-value store of the simulated next release. It adds "set", a synonym for "put". The old release rejects
- * "set" as an invalid command, and so must this one until the feature level is raised.
+ * "set" as an invalid command, so the next release must reject it too until the feature level is raised.
  */
 class NextKvMachine extends KvMachine {
   override neededLevel(command: Uint8Array): number {

@@ -51,7 +51,7 @@ export class SimClock implements Clock {
    * callbacks run, so the order of events determines the order of everything else.
    */
   async run(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
-    // Let pending promises run first: with a disk that takes no time, they have not scheduled their events yet.
+    // Let pending promise callbacks schedule their events first. Some are pending if the simulated disk has no latency.
     await new Promise((resolve) => setImmediate(resolve));
     while (!isDone()) {
       const next = this.#eventHeap[0];

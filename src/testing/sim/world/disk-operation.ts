@@ -30,6 +30,7 @@ export interface OperationSteps<T> {
   readonly finish?: () => void;
   /** Applies the partial effect of a failed operation. */
   readonly fail?: (prng: Prng) => void;
+  /** Returns how many bytes the operation adds to its file. The operation fails if the disk has less free space. */
   readonly getGrowthBytes?: () => number;
 }
 

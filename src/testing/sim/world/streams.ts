@@ -17,7 +17,7 @@ interface ConnectionDirection {
 interface Connection {
   readonly toListener: ConnectionDirection;
   readonly toDialer: ConnectionDirection;
-  /** `broken`: one of the nodes has died. The other finds out with its next packet, unless that is lost. */
+  /** `broken`: one of the nodes has died. The connection closes when the next packet on it arrives. */
   state: 'open' | 'broken' | 'closed';
 }
 
@@ -70,7 +70,7 @@ export class SimStreams {
       };
       const connection: Connection = { toListener: outbound, toDialer: inbound, state: 'open' };
       this.#connections.add(connection);
-      this.#sendPacket(from, to, 0, () => this.#accept(connection));
+      this.#sendPacket(from, to, /* bytes */ 0, () => this.#accept(connection));
       return this.#createStream(connection, outbound);
     };
   }

@@ -32,8 +32,8 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | un
 
 function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
   const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
-  const [encryptionKeyDescription = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
-  const summaryFields = new Map([['key', encryptionKeyDescription.slice(0, -1)]]);
+  const [providerVersionAndKey = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
+  const summaryFields = new Map([['key', providerVersionAndKey.slice(0, -1)]]);
   return { kind: 'encrypted by Kubernetes', summaryFields, valuesByPath: summaryFields };
 }
 

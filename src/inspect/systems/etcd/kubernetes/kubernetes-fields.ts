@@ -185,6 +185,7 @@ function flattenBytesField(
     const timeMs = decodeKubernetesTimeMs(message);
     if (timeMs !== undefined) valuesByPath.set(path, new Date(timeMs).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
+    // A map entry has its key in field 1 and its value in field 2. A quantity wraps its text in another message.
     const value = type === 'Map' ? message?.getBytes(2) : message?.getMessage(2)?.getBytes(1);
     valuesByPath.set(
       `${path}.${message?.getString(1) ?? ''}`,

@@ -19,7 +19,7 @@ const SHA256_BYTES = 32;
 /** A backup is recognized by its size: a multiple of the sector size, plus a 32-byte hash (etcdutl: hasChecksum). */
 const SECTOR_BYTES = 512;
 
-/** How often the file is read again if etcd wrote to it during the read. Only small files are read again. */
+/** How many times the file is read again if etcd wrote to it during the read. Only small files are read again. */
 const REREADS_MAX = 3;
 const REREAD_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -61,7 +61,7 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
   const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
   const problems = [...problemsInPages];
   const expectedBytes = boltMeta === undefined ? 0 : boltMeta.pageCount * boltMeta.pageSize;
-  // Probe the last byte, because the file may have grown since its size was taken.
+  // Try to read the last expected byte, because the file may have grown since its size was measured.
   if (expectedBytes > databaseBytes && (yield { position: expectedBytes - 1, length: 1 }).length === 0)
     problems.push(`${expectedBytes - databaseBytes} bytes are missing at its end`);
   const trailingBytes = fileBytes % SECTOR_BYTES;

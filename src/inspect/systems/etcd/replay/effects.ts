@@ -30,25 +30,25 @@ export class EtcdEffectReplay implements ForeignReplay {
   readonly #replay: EtcdReplay;
   readonly #origins = new RequestOrigins();
   readonly #clock = new EtcdClock();
-  readonly #isRequested: (key: BinaryKey) => boolean;
+  readonly #needsValue: (key: BinaryKey) => boolean;
 
   /** If the start of the log is missing, the replay cannot count revisions. */
   get #isLogStartMissing(): boolean {
     return this.#replay.keys instanceof PartialKeyStore;
   }
 
-  constructor(replay: EtcdReplay, isRequested: (key: BinaryKey) => boolean) {
+  constructor(replay: EtcdReplay, needsValue: (key: BinaryKey) => boolean) {
     this.#replay = replay;
-    this.#isRequested = isRequested;
+    this.#needsValue = needsValue;
   }
 
   static create({ isComplete, isRequested }: ForeignReplayOptions): EtcdEffectReplay {
-    const isRequestedKey = (key: BinaryKey) => isRequested(decodeKeyText(key));
+    const needsValueOfKey = (key: BinaryKey) => isRequested(decodeKeyText(key));
     return new EtcdEffectReplay(
       isComplete
-        ? new EtcdReplay({ keys: new KeyStore(isRequestedKey), permissions: new AuthStore() })
-        : new EtcdReplay({ keys: new PartialKeyStore(isRequestedKey) }),
-      isRequestedKey,
+        ? new EtcdReplay({ keys: new KeyStore(needsValueOfKey), permissions: new AuthStore() })
+        : new EtcdReplay({ keys: new PartialKeyStore(needsValueOfKey) }),
+      needsValueOfKey,
     );
   }
 
@@ -64,8 +64,9 @@ export class EtcdEffectReplay implements ForeignReplay {
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
     const receivingMemberName = this.#origins.findMemberName(header.id);
     return {
+      // A change with `coversKey` is a range delete. Keep it, because it may remove a key whose value is needed.
       changes: changes
-        .filter(({ key, coversKey }) => coversKey !== undefined || this.#isRequested(key))
+        .filter(({ key, coversKey }) => coversKey !== undefined || this.#needsValue(key))
         .map((change) => toForeignChange(change, reasonSuffix)),
       revision: changes.length === 0 || this.#isLogStartMissing ? undefined : this.#replay.keys.revision,
       refusal,

@@ -31,7 +31,7 @@ export interface StoreChange {
   readonly assumption?: string | undefined;
   /** Set if the log does not show whether the change took place. `after` is then meaningless. */
   readonly isUnknown?: boolean;
-  /** Whether a range delete may remove `key`, which no entry has named. Set only if the log's start is missing. */
+  /** Set on a change that stands for all keys of a range that no entry has named. Tests whether `key` is such a key. */
   readonly coversKey?: (key: BinaryKey) => boolean;
 }
 
@@ -51,7 +51,7 @@ export class KeyStore {
   readonly #keysByLease = new Map<bigint, Set<BinaryKey>>();
   readonly #needsFullValue: (key: BinaryKey) => boolean;
 
-  /** `needsFullValue` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
+  /** `needsFullValue` selects the keys whose values are stored in full. Other long values become a fingerprint. */
   constructor(needsFullValue: (key: BinaryKey) => boolean = () => true) {
     this.#needsFullValue = needsFullValue;
   }
@@ -83,7 +83,7 @@ export class KeyStore {
     }
   }
 
-  /** Evaluates whether a transaction condition holds for all keys in its range. A value comparison on a missing key is false. */
+  /** Whether a transaction condition holds for all keys in its range. A value comparison on a missing key is false. */
   evaluateCondition(condition: Compare): Certainty {
     const { target, operator, value, key } = condition;
     const items = this.#listItemsInRange(condition);

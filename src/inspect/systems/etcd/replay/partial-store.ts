@@ -10,8 +10,8 @@ const DELETED_RANGES_MAX = 1_000;
 /**
  * A key store for an etcd log whose first entries are missing.
  *
- * Nothing is known about a key until an entry names it. However, if a condition expects a key to have some revision,
- * the client must have read that revision. The condition can therefore fail only if the key has changed since.
+ * Nothing is known about a key until an entry names it. However, if a transaction's condition expects a key to have
+ * some revision, the client must have read that revision. So the condition holds unless the key changed after the read.
  *
  * The revision that a change creates is unknown, so a key's `modRevision` holds a lower bound: the revision that the
  * key had before its last change.
@@ -132,7 +132,7 @@ export class PartialKeyStore extends KeyStore {
     const exists = this.has(key);
     const item = this.get(key);
     const expectedRevision = this.#expectedRevisions.get(key);
-    // The key's last change may have been only assumed. A client that has since read a newer revision confirms it.
+    // Even if the key's last change was only assumed, it took place if this request expects a newer revision.
     const isConfirmed = expectedRevision !== undefined && (item?.modRevision ?? 0) > 0;
     const isKnown = exists === true || isConfirmed;
     const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;

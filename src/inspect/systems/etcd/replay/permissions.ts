@@ -148,7 +148,7 @@ export class AuthStore {
         const permission = decodePermission(granted);
         const { key, end } = permission;
         if (key === EMPTY_KEY || (end !== EMPTY_KEY && end !== OPEN_END && end <= key)) return false;
-        // etcd replaces only the first permission with this key, and only if the range matches, so duplicates remain.
+        // etcd replaces only the first permission with this key, and only if its range matches. Duplicates can result.
         const firstAtOrAfterKey = permissions.find((each) => each.key >= key);
         const otherPermissions = permissions.filter(
           (each) => each !== firstAtOrAfterKey || !isSameRange(each, permission),
@@ -209,7 +209,7 @@ function listRequiredAccesses(operation: Operation, leases: LeaseLookup): readon
   }
 }
 
-/** Whether the permissions together grant `access` to the entire range. A range whose `end` is `EMPTY_KEY` is a single key. */
+/** Whether the permissions together grant `access` to the entire range. An empty `end` means a single key. */
 function isRangePermitted(permissions: readonly Permission[], access: Access, { key, end }: KeyRange): boolean {
   const rangeEnd = end === EMPTY_KEY ? (`${key}\0` as BinaryKey) : end;
   let firstUncheckedKey: BinaryKey = key;

@@ -14,7 +14,7 @@ export interface EtcdApplyResult {
 /** The operations that a request executes, with nested transactions flattened. */
 interface ChosenBranch {
   readonly operations: readonly Operation[];
-  /** `assumed` or `unknown` if this or a nested transaction depends on missing entries. */
+  /** If any condition depends on entries that the log no longer has: `assumed` (probably true) or `unknown`. */
   readonly conditionsHold: Certainty;
   /** The operations that ran instead if an assumed condition was in fact false. */
   readonly fallbackOperations?: readonly Operation[];
@@ -29,7 +29,7 @@ interface Precondition {
   readonly assumption: string;
 }
 
-/** To AND several conditions, take the first value of this list that occurs among them, or else true. */
+/** The AND of several conditions is the first of these values that any condition has, or true if none has one. */
 const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed'];
 
 const CONDITION_ASSUMPTION = 'its condition held';

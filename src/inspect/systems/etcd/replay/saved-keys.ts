@@ -16,27 +16,27 @@ import { decodeUint64BE, isTombstone } from './revisions.ts';
 const REREADS_MAX = 5;
 
 /**
- * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. `isRequested`
+ * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. `needsValue`
  * selects the keys whose values are needed. Returns undefined if a page is damaged or etcd keeps writing to the file.
  */
-export function* readSavedKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
+export function* readSavedKeys(needsValue: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const metaBefore = yield* readBoltMeta();
-    const savedReplay = yield* readAhead(readDatabase((key) => isRequested(decodeUtf8(Buffer.from(key, 'latin1')))));
+    const savedReplay = yield* readAhead(readDatabase((key) => needsValue(decodeUtf8(Buffer.from(key, 'latin1')))));
     const metaAfter = yield* readBoltMeta();
     if (metaBefore?.transactionId === metaAfter?.transactionId) return savedReplay;
   }
   return undefined;
 }
 
-function* readDatabase(isRequested: (key: BinaryKey) => boolean): ReadSteps<SavedReplay | undefined> {
+function* readDatabase(needsValue: (key: BinaryKey) => boolean): ReadSteps<SavedReplay | undefined> {
   let isDamaged = false;
   const onDamage = () => {
     isDamaged = true;
   };
   const database = yield* readBuckets(onDamage);
   if (database === undefined) return undefined;
-  const keys = new KeyStore(isRequested);
+  const keys = new KeyStore(needsValue);
   const permissions = new AuthStore();
   const replay = new EtcdReplay({ keys, permissions });
   const metaValues = new Map<string, number>();
@@ -75,7 +75,7 @@ function* readDatabase(isRequested: (key: BinaryKey) => boolean): ReadSteps<Save
   keys.revision = Math.max(keys.revision, compactedRevision);
   if (compactedRevision > 0) keys.compact(compactedRevision);
   return {
-    replay: new EtcdEffectReplay(replay, isRequested),
+    replay: new EtcdEffectReplay(replay, needsValue),
     index: BigInt(metaValues.get('consistent_index') ?? 0),
     term: BigInt(metaValues.get('term') ?? 0),
   };

@@ -66,7 +66,7 @@ class WriteRequestReader {
         hasOperation = true;
         this.#readOperation(opField, request.readMessage());
       } else if (field === 1) request.skip();
-      // Anything else is a different kind of request, a membership change or a v2 API request.
+      // Field 1 is the request's `ID`. Any other field means another kind of request, a membership change or API v2.
       else break;
     }
     this.isWrite = hasOperation && request.isValid && request.isAtEnd;

@@ -41,6 +41,7 @@ export class ConsulCatalog {
   readonly #sessions: Table<ConsulSession>;
   readonly #onSessionEnd: SessionEndHandler;
 
+  /** `isComplete` means that the replay knows every row, so a lookup never returns undefined. */
   constructor(journal: UndoJournal, isComplete: boolean, onSessionEnd: SessionEndHandler) {
     this.#nodes = new Table(journal, isComplete);
     this.#services = new Table(journal, isComplete);

@@ -20,15 +20,15 @@ export interface ConsulItem {
 
 export interface KeyEvent {
   readonly key: string;
-  /** The previous item; null if the key did not exist, undefined if that is unknown because the log's start is missing. */
+  /** The previous item; null if the key did not exist, undefined if unknown because the log's start is missing. */
   readonly before: RowLookup<ConsulItem>;
   /** The new item; null if it was deleted, undefined if the outcome depends on a session that is unknown. */
   readonly after: RowLookup<ConsulItem>;
   /** The reason for an indirect change, such as the end of a session. */
   readonly cause?: string | undefined;
-  /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
+  /** Set for a lock or unlock that may have failed: the log does not show who held the lock. */
   readonly isLockUncertain?: boolean;
-  /** Set only for a `delete-tree`: tests whether it may remove a key that no entry has named. */
+  /** Set only for a `delete-tree`: tests whether the delete covers a key whose state is unknown to the replay. */
   readonly isInDeletedRange?: (key: string) => boolean;
   /** An assumption behind the change that the log cannot confirm, such as `its condition held`. */
   readonly assumption?: string;
@@ -57,16 +57,16 @@ export class ConsulKeyStore {
   readonly #locks: Table<object>;
   /** Whether every key is known. False if the start of the log is missing. */
   readonly #isComplete: boolean;
-  readonly #isRequested: (key: string) => boolean;
+  readonly #needsFullValue: (key: string) => boolean;
   #eventsByKey = new Map<string, KeyEvent>();
   /** Whether the current entry has a condition on a key whose state is unknown. */
   #isConditionAssumed = false;
 
-  constructor(journal: UndoJournal, isComplete: boolean, isRequested: (key: string) => boolean) {
+  constructor(journal: UndoJournal, isComplete: boolean, needsFullValue: (key: string) => boolean) {
     this.#items = new Table(journal, isComplete);
     this.#locks = new Table(journal, true);
     this.#isComplete = isComplete;
-    this.#isRequested = isRequested;
+    this.#needsFullValue = needsFullValue;
   }
 
   get items(): readonly (readonly [string, ConsulItem])[] {
@@ -180,14 +180,14 @@ export class ConsulKeyStore {
     return {
       value: copyOrFingerprint(
         value instanceof Uint8Array ? value : EMPTY_BYTES,
-        this.#isRequested(getTextField(kvEntry, 'Key')),
+        this.#needsFullValue(getTextField(kvEntry, 'Key')),
       ),
       flags: getUint64Field(kvEntry, 'Flags'),
       lockIndex: getUint64Field(kvEntry, 'LockIndex'),
     };
   }
 
-  /** Returns a key's item. An assumed item becomes unknown, unless the client's `expectedIndex` confirms it. */
+  /** Returns a key's item. An item with `isAssumed` becomes unknown, unless its `modifyIndex` is `expectedIndex`. */
   #confirmOrForget(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
     if (item?.isAssumed === true && item.modifyIndex !== expectedIndex) this.#store(key, undefined);

@@ -51,7 +51,7 @@ export class Table<Row extends object> {
     const wasMarkedUnknown = this.#unknownKeys.has(key);
     this.#journal.record(() => {
       this.#put(key, before);
-      // A key without a row may have been known to be absent, because it is under a deleted prefix.
+      // `#put` marks a key without a row as unknown, but a deleted prefix may have shown that the key is absent.
       if (!wasMarkedUnknown) this.#unknownKeys.delete(key);
     });
     // A complete table needs no null rows, because a key without a row does not exist.

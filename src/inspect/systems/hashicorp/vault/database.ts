@@ -93,9 +93,10 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 }
 
 /** Loads the keys in `vault.db` to start a replay. Returns undefined if it is damaged or Vault keeps writing to it. */
-export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
+export function* readVaultKeys(needsValueOfKey: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const replay = new HashicorpReplay({ isComplete: true, isRequested });
+    const replay = new HashicorpReplay({ isComplete: true, isRequested: needsValueOfKey });
+    // `0n` is the index of the key's last change, which `vault.db` does not store.
     const report = yield* readAhead(
       readDatabase(({ key, value }) => replay.keyReplay.restore(decodeUtf8(key), value, 0n)),
     );
@@ -154,7 +155,7 @@ function* readDatabase(
   };
 }
 
-/** There is no part for old revisions, because Vault's secrets engines store old versions as separate keys. */
+/** Breaks down the file's size. Unlike etcd, Vault has no old revisions: it stores old versions as separate keys. */
 function* readVaultDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined> {
   let keyBytes = 0;
   const pageUsage = yield* readPageUsage(fileBytes, (_, items) => {

@@ -43,7 +43,7 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
     const op = WRITE_NAMES_BY_TYPE[type];
     return op === undefined ? [] : [{ op, key, value: valueText, ...(op === 'put' ? { bytes: value } : {}) }];
   });
-  // The mount that a key belongs to is reported as the client that wrote it.
+  // The command names no client, so report the mount of the first changed key instead.
   const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
   return { program: 'Vault', description: descriptions.join('; '), changes, client: mount };
 }

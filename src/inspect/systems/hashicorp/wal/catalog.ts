@@ -24,7 +24,7 @@ export interface CatalogSegment {
 export interface WalCatalog {
   /** The segments in order; empty before the server's first start. */
   readonly segments: readonly CatalogSegment[];
-  /** hashicorp/raft's stable store: the term and the vote, under that library's key names. Numbers are little-endian here. */
+  /** The term and the vote, under the keys of hashicorp/raft's stable store. raft-wal writes numbers little-endian. */
   readonly stableStoreValues: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -75,7 +75,7 @@ function toCatalogSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime
 
 /** Returns why a server would not open its log: the catalog is missing or damaged, or a sealed segment is missing. */
 export async function findWalOpenFailure(files: ServerFiles): Promise<string | undefined> {
-  // List the files first, because the server adds a segment to the catalog before it creates the file.
+  // List the files first, because a running server removes a segment from the catalog before it deletes the file.
   const names = await files.list('.');
   const catalog = await files.read(CATALOG_FILE, readWalCatalog);
   if (catalog === undefined) {
@@ -85,6 +85,7 @@ export async function findWalOpenFailure(files: ServerFiles): Promise<string | u
       return isOutsideWalDirectory ? undefined : `would not start, because ${CATALOG_FILE} is missing`;
     return `would not start, because ${CATALOG_FILE} is damaged`;
   }
+  // Skip the unsealed segment, because the server adds it to the catalog before it creates the file.
   const sealedNames = catalog.segments.filter((segment) => segment.isSealed).map(formatWalSegmentName);
   const [firstMissing] = sealedNames.filter((name) => !names.includes(name));
   return firstMissing === undefined ? undefined : `would not start, because ${firstMissing} is missing`;

@@ -50,7 +50,7 @@ export class RaftWalReader implements ForeignReader {
 
   *read(file: ForeignFile): ReadSteps<void> {
     const segmentId = parseWalSegmentName(file.name)?.id;
-    // A segment that the catalog does not list is left over from a crash. The server deletes it on startup.
+    // The catalog file lists the log's segments. An unlisted one is left from a crash; the server deletes it at start.
     if (
       segmentId !== undefined &&
       this.#loadedCatalog?.segments.some((segment) => BigInt(segment.id) === segmentId) === false
@@ -79,7 +79,7 @@ export class RaftWalReader implements ForeignReader {
       }
       const searchOffset = batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES;
       const nextOffset = yield* findNextBatch(window, searchOffset, dataEndOffset, budget);
-      // The server may have been writing this batch. If another one follows, it is complete by now, so read it again.
+      // The server may have been writing the bad batch. A later batch shows that this write has ended, so reread it.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
       this.#reportDamage({ offset, end: nextOffset ?? window.fileBytes }, file.isLast && nextOffset === undefined);

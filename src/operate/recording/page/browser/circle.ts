@@ -10,7 +10,7 @@ const NAME_LENGTH_MAX = 12;
 
 /**
  * Draws the nodes in a circle. `periods` holds each node's current `[fromMs, toMs, phase, term]`, and `blockedLinks`
- * holds pairs of positions in `lanes`.
+ * holds pairs of positions in `lanes`, which has one element per node.
  */
 export function renderNodeCircle(
   { lanes }: PageData,

@@ -25,7 +25,7 @@ export const WRITES_UNKNOWN_LABEL = 'unknown whether anybody could write';
 
 /** Formats the time of day at `offsetMs` after the start of the recording, in the recording's time zone. */
 export function formatPageTime({ fromMs, header }: PageData, offsetMs: number, fractionDigits = 0): string {
-  // Add half of the last digit shown, so that cutting the string rounds instead of truncating.
+  // `fractionDigits` is 0 or 1. Add half a second or half a tenth, so that slicing the string rounds the time.
   const halfUnitMs = fractionDigits === 0 ? 500 : 50;
   const isoTime = toLocalIso(fromMs + offsetMs + halfUnitMs, header.utcOffsetMinutes);
   return isoTime.slice(11, fractionDigits === 0 ? 19 : 20 + fractionDigits);

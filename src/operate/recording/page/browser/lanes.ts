@@ -1,5 +1,5 @@
 // Draws the timeline on the HTML page of a recording: one lane (row) of periods for each node, and the write chart.
-// Times are milliseconds since the start of the recording.
+// Times are milliseconds since the start of the recording. `PageData.fromMs` is that start, as a Unix time.
 
 import type { PageData, PagePeriod } from '../page-data.ts';
 import { createHtmlElement, createSvgElement } from './elements.ts';
@@ -18,7 +18,7 @@ export function renderLaneRows(data: PageData): readonly HTMLElement[] {
 
 function renderPeriodBox(data: PageData, [fromMs, toMs, phase, term]: PagePeriod): HTMLElement {
   const text = phase === 'follower' ? '' : PHASE_LABELS[phase].name;
-  // If the text does not fit, it wraps to a hidden second line.
+  // The empty <i> is as high as the box, so text that does not fit beside it wraps out of view.
   const box = createHtmlElement(
     'div',
     `period ${phase}`,

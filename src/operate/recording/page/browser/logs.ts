@@ -9,7 +9,10 @@ import { findLastLogStates } from './time-lookup.ts';
 /** The bars show this many of the latest entries, or more if a node is further behind. */
 const ENTRIES_SHOWN_MIN = 20;
 
-/** Compares each log with the previous frame's commit index: under load, the newest entries are in flight. */
+/**
+ * Compares each log with the previous frame's commit index. Against the current one, a healthy node under load would
+ * seem behind, because the newest entries are in flight. `periods` has each node's `[fromMs, toMs, phase, term]`.
+ */
 export function renderLogBars(
   data: PageData,
   framePosition: number,

@@ -1,5 +1,6 @@
 // The browser script of the recording page: renders the timeline and controls playback. Times are milliseconds since
-// the start of the recording. A frame is one poll of the cluster, and `moments` are the events of the narrative.
+// the start of the recording. A frame is one poll of the cluster, and `moments` are the events that the page lists.
+// A lane is one node's row of the timeline, and consists of periods: `[fromMs, toMs, phase, term]`.
 
 import type { PageData } from '../page-data.ts';
 import { renderNodeCircle } from './circle.ts';
@@ -182,6 +183,7 @@ function addEventListeners(): void {
   });
   window.addEventListener('hashchange', showTimeFromUrl);
   new ResizeObserver(() => {
+    // Draw at most one tick per 90 pixels.
     requireElement('#ticks').replaceChildren(...renderTicks(data, Math.max(2, timelineTrack.clientWidth / 90)));
   }).observe(timelineTrack);
 }

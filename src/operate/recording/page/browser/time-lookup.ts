@@ -1,5 +1,5 @@
 // Looks up what a recording shows at a time, given in milliseconds since its start. A frame is one poll of the
-// cluster, and a lane is one node's history.
+// cluster, a lane is one node's history, and a period is a part of a lane in which the node's state stays the same.
 
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 
