@@ -6,7 +6,7 @@
 
 export { createClient } from './client/client.ts';
 export type * from './client/client-types.ts';
-export type { Commands } from './client/command-batches.ts';
+export type { Commands } from './client/command-series.ts';
 export type * from './client/coordination/types.ts';
 export {
   connect,

@@ -10,7 +10,7 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import type { Commands } from './command-batches.ts';
+import type { Commands } from './command-series.ts';
 import type { Coordination } from './coordination/types.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';

@@ -35,7 +35,7 @@ import type {
 import { CallBatcher } from './call-batcher.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
-import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
+import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import { isOutage, type KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
@@ -57,9 +57,9 @@ import {
   type AttemptOutcome,
   type CommandOutcome,
   classifyAdminResult,
-  classifyBatchResult,
   classifyCommandResult,
   classifyQueryResult,
+  classifySeriesResult,
 } from './response-outcome.ts';
 import {
   chooseStaleReadServer,
@@ -90,7 +90,7 @@ const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
 /** One command, or a series of `count` commands in one body. */
-interface CommandPostRequest extends CommandBatch {
+interface CommandPostRequest extends CommandSeries {
   readonly isSeries: boolean;
 }
 
@@ -116,7 +116,7 @@ export function createClient(options: ClientOptions): RaftClient {
 }
 
 /** Returns the name of the cluster's state machine. Undefined until the client has sent a command or query. */
-export function getSurveyedMachine(client: RaftClient): string | undefined {
+export function getClusterMachineName(client: RaftClient): string | undefined {
   return client instanceof HttpClient ? client.machineName : undefined;
 }
 
@@ -197,10 +197,10 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
-    for await (const batch of batchCommands(commands)) {
+    for await (const batch of groupIntoSeries(commands)) {
       const request = { ...batch, isSeries: true };
       const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
-      const { results, failure } = await this.#sendCommands(request, classifyBatchResult, attempts, options);
+      const { results, failure } = await this.#sendCommands(request, classifySeriesResult, attempts, options);
       yield* results;
       if (failure !== undefined) throw attempts.toCallerError(failure);
     }

@@ -76,7 +76,7 @@ export class HttpForwarder implements Forwarder {
    * `outcome-unknown` if they were sent but got no response, and those that the leader returns.
    */
   async commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult> {
-    const lines = takeBatchableCommands(commands);
+    const lines = takeSeriesCommands(commands);
     const firstCommand = requirePresent(commands[0], 'first command');
     if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, signal)] };
     const headers = buildCommandHeaders(firstCommand);
@@ -222,7 +222,7 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
 }
 
 /** Returns the leading commands that can share one request, in which line feeds separate the commands. */
-function takeBatchableCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
+function takeSeriesCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
   const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
   const firstMultilinePosition = candidates.findIndex(({ command }) => !fitsOnOneLine(command));
   return (firstMultilinePosition === -1 ? candidates : candidates.slice(0, firstMultilinePosition)).map(

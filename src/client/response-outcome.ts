@@ -40,7 +40,7 @@ export function classifyCommandResult(server: string, exchange: ExchangeResult):
 }
 
 /** Like `classifyCommandResult`, for `count` commands. `done` may hold an error and only the results before it. */
-export function classifyBatchResult(
+export function classifySeriesResult(
   server: string,
   exchange: ExchangeResult,
   count: number,
@@ -54,8 +54,8 @@ export function classifyBatchResult(
   const errorOutcome = classifyCommandError(server, failure);
   // Report a permanent failure with the results so far. If nothing succeeded, classify it as for a single command.
   if (errorOutcome === undefined || results.length === 0) return errorOutcome ?? outcome;
-  // Some commands of the batch succeeded. If the session then expired, do not retry: a new session would apply those
-  // commands again. Otherwise, retry the batch in the same session.
+  // Some commands of the series succeeded. If the session then expired, do not retry: a new session would apply those
+  // commands again. Otherwise, retry the series in the same session.
   return errorOutcome.type === 'expired' ? outcome : doubtfulOutcome;
 }
 

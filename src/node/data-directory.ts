@@ -108,7 +108,7 @@ export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | 
  * Throws `configuration` if `machine` did not write the log. This is detectable only if the writer or `machine` is a
  * defined machine. Call it if no saved settings name the machine. A snapshot is checked separately, when it is loaded.
  */
-export async function requireLogOwner({ store, recovered }: OpenedStore, machine: string): Promise<void> {
+export async function requireLogMatchesMachine({ store, recovered }: OpenedStore, machine: string): Promise<void> {
   if (recovered.snapshot !== undefined || recovered.lastIndex === 0) return;
   const entries = await store.read(store.firstIndex(), APPEND_BYTES_MAX, APPEND_ENTRIES_MAX);
   const firstCommand = entries

@@ -21,7 +21,7 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
-import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogOwner } from './data-directory.ts';
+import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
 import { loadNodeTls } from './node-tls.ts';
@@ -227,7 +227,7 @@ function createNodeServer(
       const store = await openDataDirectory(directoryOptions, members);
       try {
         // Without saved settings, only the log shows which state machine the data belongs to.
-        if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireLogOwner(store, options.machine);
+        if (!existsSync(joinPath(directory, STARTUP_FILE))) await requireLogMatchesMachine(store, options.machine);
       } catch (error) {
         await store.store.close();
         throw error;

@@ -109,10 +109,10 @@ async function runWithStopContext<T>(
   action: (context: StopContext) => Promise<T>,
 ): Promise<T> {
   const clusterView = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
-  // `source` is the status of a responding node. Without one, `requireLeader` throws the error that explains why.
-  if (clusterView.source === undefined) requireLeader(clusterView);
+  // `membersSource` is the status of a responding node. Without one, `requireLeader` throws the error that explains why.
+  if (clusterView.membersSource === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
-  const canReserve = !isUserMachine(clusterView.source?.machine ?? 'kv');
+  const canReserve = !isUserMachine(clusterView.membersSource?.machine ?? 'kv');
   using client = createClient(toClientOptions(clusterView));
   return await action({ targetCluster, client, id, name: name ?? id, canReserve });
 }

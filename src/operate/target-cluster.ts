@@ -7,7 +7,7 @@ export interface TargetCluster extends ClusterEndpoints {
   /** Undefined if the cluster was given by its addresses. */
   readonly localCluster: Cluster | undefined;
   /** The poller for a cluster of etcd, Consul, Nomad or Vault. Undefined for a cluster of this program. */
-  readonly watcher?: ClusterPoller | undefined;
+  readonly foreignPoller?: ClusterPoller | undefined;
 }
 
 /** Polls a cluster, and keeps what it has learned for the next poll. */

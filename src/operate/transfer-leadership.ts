@@ -25,8 +25,9 @@ export async function transferLeadership(
   timeoutMs = CLIENT_TIMEOUT_MS,
 ): Promise<Leader> {
   const view = await fetchClusterView(targetCluster, timeoutMs);
-  // If the leader does not respond, use another node's status (`source`): that node may still reach the leader.
-  const clusterStatus = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
+  // If the leader does not respond, use another node's status (`membersSource`): that node may still reach the leader.
+  const clusterStatus =
+    (view.unresponsiveLeaderId === undefined ? undefined : view.membersSource) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
   using client = createClient({ ...toClientOptions(view), timeoutMs });

@@ -61,7 +61,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
   const etcdctlFlags = { cacert: flags.cacert, cert: flags.cert, key: flags.key, user: login?.name };
-  const watcher = new EtcdWatcher({
+  const foreignPoller = new EtcdWatcher({
     urls: etcdUrls,
     tls,
     credentials: login,
@@ -75,7 +75,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
       ),
     },
   });
-  return { servers: etcdUrls, localCluster: undefined, credentials: undefined, watcher };
+  return { servers: etcdUrls, localCluster: undefined, credentials: undefined, foreignPoller };
 }
 
 const ETCD_ONLY_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;

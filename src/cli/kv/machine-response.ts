@@ -1,6 +1,6 @@
 // Prepares the responses of any state machine for `raft command` and `raft query`.
 
-import { getSurveyedMachine } from '../../client/client.ts';
+import { getClusterMachineName } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { findKvErrorMessage } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
@@ -41,5 +41,5 @@ function findResult(client: RaftClient, response: Uint8Array): unknown {
 }
 
 function runsDefinedMachine(client: RaftClient): boolean {
-  return isDefinedName(getSurveyedMachine(client) ?? UNNAMED_MACHINE);
+  return isDefinedName(getClusterMachineName(client) ?? UNNAMED_MACHINE);
 }

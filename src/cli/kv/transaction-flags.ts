@@ -49,7 +49,7 @@ export function parseTransactionInput(bytes: Uint8Array): Transaction {
 const TRANSACTION_START_PATTERN = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
 
 /** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
-export function rejectUnreadTransaction(): void {
+export function throwIfStdinHasTransaction(): void {
   if (!TRANSACTION_START_PATTERN.test(peekAtInput())) return;
   throw createUsageError('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
     'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',

@@ -60,7 +60,7 @@ async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress[
   try {
     return (await fetchNodeIdentity(url, view.credentials)).id;
   } catch (error) {
-    const member = view.source?.members.find((each) => each.url === url);
+    const member = view.membersSource?.members.find((each) => each.url === url);
     const isDown = error instanceof RaftError && error.code === 'unreachable';
     if (!isDown || member === undefined) throw error;
     return nodeId(member.id);

@@ -7,7 +7,7 @@ import {
   requireSameMachine,
 } from '../../operate/local/cluster-machine.ts';
 import { canOwnSnapshot, describeMismatch, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { loadMachine } from '../flags/machine-flag.ts';
 
@@ -29,7 +29,7 @@ export async function requireLoadableMachine(
 
 /** Throws `configuration` if `machine` cannot start from the snapshot. */
 export function requireRestorable(snapshot: Snapshot, machine: string): void {
-  const owner = getSnapshotOwner(snapshot);
+  const owner = getSnapshotMachineName(snapshot);
   if (canOwnSnapshot(machine, owner)) return;
   throw new WrongMachineError(
     `The state to restore is ${describeMismatch(owner, machine, 'of')}. Nothing was created.`,

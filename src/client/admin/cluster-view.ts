@@ -36,13 +36,13 @@ export interface ClusterView {
   /** One response for each address that was queried. */
   readonly answers: readonly StatusResponse[];
   /** The error with which the nodes reject this client; set only if no node accepts it. */
-  readonly refusal?: RaftError | undefined;
+  readonly rejectionError?: RaftError | undefined;
   /** The status of the leader that a majority follows; undefined if there is none or it did not respond. */
   readonly leader: NodeStatus | undefined;
   /** The id of a leader that a majority follows, but that does not respond to this client. */
-  readonly silentLeader: string | undefined;
+  readonly unresponsiveLeaderId: string | undefined;
   /** The status that supplies the members: the leader's, or else the one with the newest configuration. */
-  readonly source: NodeStatus | undefined;
+  readonly membersSource: NodeStatus | undefined;
   /** How many nodes responded, as text for messages, such as `2 of 5 nodes answered`. */
   readonly responseSummary: string;
   /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
@@ -90,8 +90,8 @@ export function buildClusterView(
   return {
     answers: responses,
     leader,
-    silentLeader: unresponsiveLeaderId,
-    source: membersSource,
+    unresponsiveLeaderId: unresponsiveLeaderId,
+    membersSource: membersSource,
     responseSummary,
     known: [...nodesById.values()].sort(compareNodes),
   };
@@ -124,12 +124,12 @@ export function requireLeader(view: ClusterView): NodeStatus {
       suggestions: ['raft status   # shows what is wrong'],
     },
   );
-  throw view.refusal ?? error;
+  throw view.rejectionError ?? error;
 }
 
 /** Describes why no leader responded, as a sentence without the final period. */
 export function describeMissingLeader(view: ClusterView): string {
-  const { silentLeader: unresponsiveLeaderId } = view;
+  const { unresponsiveLeaderId } = view;
   // No node responded, so a leader may exist among nodes that were not queried.
   if (view.known.length === 0) return 'No leader found';
   return unresponsiveLeaderId === undefined
@@ -138,11 +138,7 @@ export function describeMissingLeader(view: ClusterView): string {
 }
 
 /** Returns options for a client of all nodes that responded, which may include nodes that the user did not list. */
-export function toClientOptions({
-  answers: responses,
-  source: membersSource,
-  credentials,
-}: ClusterView): ClientOptions {
+export function toClientOptions({ answers: responses, membersSource, credentials }: ClusterView): ClientOptions {
   const servers = responses.filter(({ status }) => status !== undefined).map(({ url }) => url);
   return { servers, credentials, clusterId: membersSource?.clusterId };
 }

@@ -26,13 +26,13 @@ a leader, the command shows the newest configuration that a node knows, and the 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
     const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
-    // `source` is the status that lists the members: the leader's, or else the most up-to-date one.
-    if (clusterView.source === undefined) {
+    // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
+    if (clusterView.membersSource === undefined) {
       const message = `The members are not known: ${clusterView.responseSummary}.`;
       const suggestions = ['raft status   # shows which nodes are down'];
-      throw clusterView.refusal ?? new RaftError('unreachable', message, { suggestions });
+      throw clusterView.rejectionError ?? new RaftError('unreachable', message, { suggestions });
     }
-    const report = buildConfigReport(clusterView, clusterView.source);
+    const report = buildConfigReport(clusterView, clusterView.membersSource);
     this.printResult(report, () => escapeMultilineIfTty(renderConfigReport(report, clusterView)));
     if (report.leader === null) this.exit(getExitCode('no-leader'));
   }

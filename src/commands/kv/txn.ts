@@ -6,7 +6,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
-import { parseTransactionInput, rejectUnreadTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
+import { parseTransactionInput, throwIfStdinHasTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
 export class KvTxn extends BaseCommand {
@@ -40,7 +40,7 @@ is read only if FILE is -.`;
     const { file } = args;
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
-    if (file === undefined) rejectUnreadTransaction();
+    if (file === undefined) throwIfStdinHasTransaction();
     const fileTransaction = file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
     const conditions = [
       fileTransaction?.conditions,

@@ -29,7 +29,7 @@ import {
   type KeyComparison,
   sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -152,7 +152,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificateCommands = suggestCertificateCommands(nodes);
-    const machineArgument = formatMachineArgument(machine, getSnapshotOwner(snapshot));
+    const machineArgument = formatMachineArgument(machine, getSnapshotMachineName(snapshot));
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.rewriteSuggestedCommands(
         [

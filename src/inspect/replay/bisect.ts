@@ -80,7 +80,7 @@ export async function bisectLog(
   condition: Expression<ConditionVariables>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
-  const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
+  const replay = await source.replay({ ...options, goal: 'changes', needsRestoredItems: true });
   // A separate copy, because the replay's own state can be a whole batch ahead of the entry under test.
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>

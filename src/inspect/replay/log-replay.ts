@@ -41,7 +41,7 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
   /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a snapshot or database. */
-  readonly needsRestored?: boolean;
+  readonly needsRestoredItems?: boolean;
   /** A foreign database or snapshot that is larger than this makes the replay fail with `too-large`. */
   readonly stateBytesMax?: number | undefined;
   /** Aborts a long read between two batches; the replay then throws. */
@@ -85,7 +85,7 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: Effect;
-  /** With `needsRestored`: the whole state before this entry, if it was just loaded from a snapshot or database. */
+  /** With `needsRestoredItems`: the whole state before this entry, if it was just loaded from a snapshot or database. */
   readonly restored?: readonly KeyStateItem[] | undefined;
 }
 

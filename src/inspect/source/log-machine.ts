@@ -13,7 +13,7 @@ import {
   UNNAMED_MACHINE,
   WrongMachineError,
 } from '../../raft/machine/machine-name.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
@@ -47,7 +47,7 @@ async function readSavedMachine(location: LogLocation): Promise<string | undefin
 
 /** Identifies the machine from the snapshot, or else from the log's first command. Undefined if there is neither. */
 async function findMachineInData(location: LogLocation, snapshot: Snapshot | undefined): Promise<string | undefined> {
-  if (snapshot !== undefined) return getSnapshotOwner(snapshot);
+  if (snapshot !== undefined) return getSnapshotMachineName(snapshot);
   let nextIndex = 1n;
   for await (const { item } of readLog(location)) {
     // Give up if the log is damaged or lacks its first entries. The replay reports both problems later.

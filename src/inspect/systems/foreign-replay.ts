@@ -52,7 +52,7 @@ export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition is about entr
 
 /** The effect of an entry, with its time and sender if the entry reveals them. */
 export interface ForeignEffect {
-  /** The changes to the keys selected by `ForeignReplayOptions.isRequested`, in order. */
+  /** The changes to the keys selected by `ForeignReplayOptions.needsValue`, in order. */
   readonly changes: readonly ForeignChange[];
   /** The system's revision after this entry; undefined if the system has no revisions or nothing changed. */
   readonly revision?: number | undefined;
@@ -81,7 +81,7 @@ export interface ForeignReplayOptions {
   /** Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved state. */
   readonly isComplete: boolean;
   /** Selects the keys whose changes and full values the caller needs. Other long values may be kept as fingerprints. */
-  readonly isRequested: (key: string) => boolean;
+  readonly needsValue: (key: string) => boolean;
 }
 
 /** Rebuilds the state of a server from its log. */
@@ -103,7 +103,7 @@ export interface SavedStateSource {
   /** The index of the last entry applied to the state, if known without reading it. */
   readonly index?: bigint;
   /** Loads the state. Returns undefined if it is missing or damaged, or if the server keeps writing to it. */
-  read(isRequested: (key: string) => boolean): Promise<SavedReplay | undefined>;
+  read(needsValue: (key: string) => boolean): Promise<SavedReplay | undefined>;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import {
   type BackupListing,
   getLastBackupIndex,
@@ -50,7 +50,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
     if (snapshot instanceof RaftError) return await readBackupContents(withoutBackupFile(backup, chain.snapshot));
     const { info } = snapshot;
     clusterId = info.clusterId;
-    machine = getSnapshotOwner(snapshot);
+    machine = getSnapshotMachineName(snapshot);
     ranges.push({
       from: toRestorePoint(info.index, info.timeMs),
       to: toRestorePoint(chain.last, await readLastEntryTime(chain, info.timeMs)),

@@ -15,7 +15,7 @@ import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/atomic-w
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
@@ -220,7 +220,7 @@ export class MachineNeededError extends RaftError {
   readonly snapshot: Snapshot;
 
   constructor(snapshot: Snapshot) {
-    const owner = describeMachine(getSnapshotOwner(snapshot));
+    const owner = describeMachine(getSnapshotMachineName(snapshot));
     super('unsupported', `This backup is of ${owner}. Without --machine FILE, only its snapshots can be restored.`, {
       suggestions: [`Add --machine FILE, or take the nearest snapshot: --index ${snapshot.info.index}`],
     });

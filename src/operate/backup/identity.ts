@@ -11,7 +11,7 @@ import {
   describeMismatch,
   WrongMachineError,
 } from '../../raft/machine/machine-name.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
 
@@ -28,7 +28,7 @@ const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restore
  */
 export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
-  if (statuses.length === 0) throw view.refusal ?? new RaftError('unreachable', 'No node answered.');
+  if (statuses.length === 0) throw view.rejectionError ?? new RaftError('unreachable', 'No node answered.');
   const { incarnations, snapshots, entriesFiles } = await listBackup(dir);
   const newIncarnations = statuses
     .map(({ incarnation }) => encodeURIComponent(incarnation))
@@ -36,7 +36,7 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
   // The backup has data, but knows none of the responding nodes.
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     // Some member has not responded, and the backup may know that one.
-    if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
+    if (view.membersSource?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
       throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.responseSummary}.`);
     throw new RaftError(
       'configuration',
@@ -59,7 +59,7 @@ export function requireClusterMachine(clusterMachine: string, machine: MachineTy
 /** Throws `configuration` if the newest intact snapshot in `dir` is of another machine than the cluster runs. */
 export async function requireBackupMachine(clusterMachine: string, dir: string): Promise<void> {
   for (const file of (await listBackup(dir)).snapshots.toReversed()) {
-    const owner = await readBackupSnapshot(file).then(getSnapshotOwner, returnIfDamagedOrMissing);
+    const owner = await readBackupSnapshot(file).then(getSnapshotMachineName, returnIfDamagedOrMissing);
     if (owner instanceof RaftError) continue;
     if (canOwnSnapshot(clusterMachine, owner)) return;
     throw new WrongMachineError(

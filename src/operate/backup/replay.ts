@@ -3,7 +3,7 @@ import { createOtherVersionError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { canOwnSnapshot, describeMismatch, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot, getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
@@ -28,7 +28,7 @@ export class BackupReplay {
     this.#info = startSnapshot.info;
     // The second argument is a key whose values to track. The empty key never exists, so nothing is tracked.
     this.#replay =
-      machine !== undefined || getSnapshotOwner(startSnapshot) === 'kv'
+      machine !== undefined || getSnapshotMachineName(startSnapshot) === 'kv'
         ? new Replay(startSnapshot, '', machine?.create())
         : undefined;
   }
@@ -114,7 +114,7 @@ export class BackupReplay {
 
 /** Throws `configuration` if the snapshot is not of this machine. */
 function requireSnapshotOwner(snapshot: Snapshot, machine: MachineType): void {
-  const owner = getSnapshotOwner(snapshot);
+  const owner = getSnapshotMachineName(snapshot);
   if (!canOwnSnapshot(machine.name, owner))
     throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, [
       owner === 'kv' ? 'Omit --machine.' : 'Give the file of that machine: --machine FILE',

@@ -10,7 +10,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot, getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { TargetCluster } from '../target-cluster.ts';
@@ -46,7 +46,7 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
 }
 
 export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
-  const [savedMachine, liveMachine] = [getSnapshotOwner(backupSnapshot), getSnapshotOwner(liveSnapshot)];
+  const [savedMachine, liveMachine] = [getSnapshotMachineName(backupSnapshot), getSnapshotMachineName(liveSnapshot)];
   if (isDefinedName(savedMachine) || isDefinedName(liveMachine))
     throw new WrongMachineError(
       `The backup is of ${describeMachine(savedMachine)}, and the cluster runs ${describeMachine(liveMachine)}. --prefix needs the key-value store on both sides.`,

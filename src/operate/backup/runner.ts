@@ -57,7 +57,7 @@ export async function runBackup(targetCluster: TargetCluster, options: BackupOpt
   const { dir, keepMs, isOnce, machine, report } = options;
   const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
   // `isOnce` needs the leader's commit index. Otherwise the status of any responding node will do.
-  const status = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
+  const status = (isOnce === true ? undefined : view.membersSource) ?? requireLeader(view);
   if (machine !== undefined) requireClusterMachine(status.machine, machine);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);

@@ -1,6 +1,6 @@
 import type { RaftError } from '../../lib/errors.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { type BackupContents, type RestorePoint, toRestorePoint } from './contents.ts';
 import {
   type BackupListing,
@@ -130,7 +130,7 @@ class BackupVerifier {
     const { clusterId, index, timeMs } = snapshot.info;
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId) throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
-    this.#snapshotMachineName ??= getSnapshotOwner(snapshot);
+    this.#snapshotMachineName ??= getSnapshotMachineName(snapshot);
     const snapshotState = new BackupReplay(snapshot, this.#machine);
     const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
     const replayedHash = replayedState?.computeFullHash();

@@ -53,11 +53,11 @@ interface DirectView {
 }
 
 /**
- * Polls once, through `options.watcher` if the cluster is of another system, such as etcd. Throws `not-permitted` if
+ * Polls once, through `options.foreignPoller` if the cluster is of another system, such as etcd. Throws `not-permitted` if
  * no node returns a report and a certificate was rejected.
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
-  const poller = options.watcher ?? new NativeClusterPoller(options);
+  const poller = options.foreignPoller ?? new NativeClusterPoller(options);
   try {
     return await poller.poll(FIRST_POLL_WAIT_MS);
   } finally {
@@ -73,7 +73,7 @@ export function observeCluster(options: TargetCluster): Promise<Observation> {
 
 /** Yields an overview immediately, and then every `intervalMs` until `signal` is aborted. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
-  const poller = options.watcher ?? new NativeClusterPoller(options);
+  const poller = options.foreignPoller ?? new NativeClusterPoller(options);
   const { signal, intervalMs } = options;
   const problemDebouncer = new ProblemDebouncer();
   const eventHistory = new ClusterEventHistory();

@@ -20,7 +20,7 @@ import { type Decoded, decodeHardState, type HardStateRecord } from '../../logfm
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { findLogOwner } from '../../raft/defined/protocol.ts';
-import { getSnapshotOwner } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
@@ -120,7 +120,7 @@ async function readMachineName(
   const settings = await readStartupSettings(directory).catch(() => undefined);
   if (settings !== undefined) return settings.machine;
   const snapshot = snapshotPath === undefined ? undefined : await loadSnapshot(snapshotPath);
-  if (snapshot !== undefined) return getSnapshotOwner(snapshot);
+  if (snapshot !== undefined) return getSnapshotMachineName(snapshot);
   for await (const { item } of location === undefined ? [] : readLog(location)) {
     const payload = item.type === 'problem' ? undefined : decodePayload(item.frame.command);
     // Only a defined machine names itself in the log: in its first command, an enablement, which has no session.

@@ -4,7 +4,7 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts';
 import { adoptLeaderCommit } from './commit.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
-import { getRunFirstIndex, getTermAt } from './log.ts';
+import { getFirstIndexOfTermAt, getTermAt } from './log.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
 import { isLowOnSpace } from './proposals.ts';
 import { becomeFollower } from './roles.ts';
@@ -91,7 +91,7 @@ function findConflict(state: CoreState, request: AppendEntries): Conflict | unde
   const term = getTermAt(state.log, request.prevLogIndex);
   if (term === request.prevLogTerm) return undefined;
   if (term === undefined) return { index: logIndex(state.log.lastIndex + 1) };
-  return { index: getRunFirstIndex(state.log, request.prevLogIndex), term };
+  return { index: getFirstIndexOfTermAt(state.log, request.prevLogIndex), term };
 }
 
 /** Entries that the log already has must not cause a truncation: an older, shorter request may arrive late. */

@@ -59,7 +59,7 @@ export function getTermAt(log: CoreLog, index: LogIndex): Term | undefined {
   return log.runs[findRunPosition(log, index)]?.term;
 }
 
-export function getRunFirstIndex(log: CoreLog, index: LogIndex): LogIndex {
+export function getFirstIndexOfTermAt(log: CoreLog, index: LogIndex): LogIndex {
   return log.runs[findRunPosition(log, index)]?.firstIndex ?? index;
 }
 

@@ -63,7 +63,7 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
 }
 
 /** Returns the machine that wrote a snapshot: `kv`, a defined machine, or `UNNAMED_MACHINE` if it names none. */
-export function getSnapshotOwner({ state }: Snapshot): string {
+export function getSnapshotMachineName({ state }: Snapshot): string {
   return findSnapshotMachine(decodeSessionSnapshot(state).machineSnapshot) ?? UNNAMED_MACHINE;
 }
 

@@ -104,7 +104,7 @@ export class SimCluster {
       const node: SimNode = {
         id: nodeId(String(i + 1)),
         release: LEVEL_MAX,
-        highestReleaseRun: 0,
+        highestReleaseStarted: 0,
         disk: this.#createDisk(() => node),
         address: `http://sim-${i + 1}`,
         hasMoved: false,
@@ -135,9 +135,9 @@ export class SimCluster {
     node.generation++;
     node.failure = undefined;
     // A `release` is a number: the highest feature level that this version of the program supports.
-    node.highestReleaseRun = Math.max(node.highestReleaseRun, node.release);
+    node.highestReleaseStarted = Math.max(node.highestReleaseStarted, node.release);
     const { generation } = node;
-    const filesBeforeDowngrade = node.release < node.highestReleaseRun ? node.disk.copyFiles() : undefined;
+    const filesBeforeDowngrade = node.release < node.highestReleaseStarted ? node.disk.copyFiles() : undefined;
     const processTaps = this.#options.createTaps?.(node) ?? [];
     const getTaps = () => (node.generation === generation ? processTaps : []);
     const server = this.#createServer(node, node.disk.mount(), getTaps);

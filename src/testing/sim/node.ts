@@ -28,7 +28,7 @@ export interface SimNode {
   /** The version of the program for the next start, given as the highest feature level that it supports. */
   release: number;
   /** The newest `release` that has ever run on this node. */
-  highestReleaseRun: number;
+  highestReleaseStarted: number;
   disk: FakeDisk;
   address: string;
   /** Whether the node is started with `address` as an override of its address in the cluster configuration. */

@@ -33,9 +33,9 @@ describe.each([
     await expect(findAnyCluster({ server: [url] })).rejects.toMatchObject({ code });
     const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
     const file = await authority.issueFile('admin', { name: 'admin', role: 'admin', hosts: [], days: 1 });
-    const { watcher } = await findAnyCluster({ server: [url], tls: [file] });
-    watcher?.close();
-    expect(watcher).toBeDefined();
+    const { foreignPoller } = await findAnyCluster({ server: [url], tls: [file] });
+    foreignPoller?.close();
+    expect(foreignPoller).toBeDefined();
   });
 });
 

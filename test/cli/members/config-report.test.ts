@@ -48,7 +48,7 @@ describe('a view of a cluster', () => {
     const blank = statusOf('3', { role: 'follower', leaderId: null, members: [] });
     const view = buildClusterView([answer(old), answer({ ...follower('2'), leaderId: null }), answer(blank)], []);
 
-    expect([view.leader, view.source?.id]).toEqual([undefined, '2']);
+    expect([view.leader, view.membersSource?.id]).toEqual([undefined, '2']);
   });
 });
 
@@ -74,7 +74,7 @@ describe('raft config get', () => {
     const view = buildClusterView([answer(leader), answer(follower('10'))], []);
 
     expect(view.leader?.id).toBeUndefined();
-    expect(buildConfigReport(view, requirePresent(view.source, 'a source'))).toMatchObject({ leader: null });
+    expect(buildConfigReport(view, requirePresent(view.membersSource, 'a source'))).toMatchObject({ leader: null });
 
     const followed = buildClusterView([answer(leader), answer(follower('10')), answer(follower('2'))], []);
     expect(buildConfigReport(followed, leader)).toEqual({
@@ -119,7 +119,7 @@ describe('raft config get', () => {
 
   it('without a leader names the node that reported it', () => {
     const view = buildClusterView([answer({ ...follower('2'), leaderId: null })], []);
-    const text = renderConfigReport(buildConfigReport(view, requirePresent(view.source, 'a source')), view);
+    const text = renderConfigReport(buildConfigReport(view, requirePresent(view.membersSource, 'a source')), view);
 
     expect(text).toContain('No leader. node2 reported this configuration');
     expect(text).toMatch(/^1 +voter +- +- +- /m);

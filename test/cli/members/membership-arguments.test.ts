@@ -7,8 +7,8 @@ import { nodeId } from '../../../src/raft/model/brands.ts';
 const view: ClusterView = {
   answers: [],
   leader: undefined,
-  silentLeader: undefined,
-  source: undefined,
+  unresponsiveLeaderId: undefined,
+  membersSource: undefined,
   responseSummary: '0 of 3 nodes answered',
   known: [
     { id: '1', name: 'node1', url: 'http://a:1' },

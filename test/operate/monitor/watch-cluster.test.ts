@@ -18,11 +18,11 @@ it('keeps the events of another system, and tells an outage once', async () => {
     { nodes: HEALTHY.nodes, events: [] },
   ];
   let count = 0;
-  const watcher = {
+  const foreignPoller = {
     poll: async () => ({ ...HEALTHY, ...looks[count], atMs: HEALTHY.atMs + 10_000 * count++ }),
     close: () => {},
   };
-  const found = { servers: [], localCluster: undefined, credentials: undefined, watcher, intervalMs: 1 };
+  const found = { servers: [], localCluster: undefined, credentials: undefined, foreignPoller, intervalMs: 1 };
   let events: readonly ClusterEvent[] = [];
   for await (const overview of watchCluster(found)) {
     events = overview.events;

@@ -12,16 +12,16 @@ import { createServerFiles } from './server-files.ts';
 export function openChangeReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { key, needsRestored = false, stateBytesMax, progress, signal }: ChangeHistoryRequest,
+  { key, needsRestoredItems = false, stateBytesMax, progress, signal }: ChangeHistoryRequest,
 ): LogReplay<ForeignEffect> {
   const gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[] };
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     const [{ path }] = location.segments;
-    const isRequested = (name: string) => key === undefined || name === key;
+    const needsValue = (name: string) => key === undefined || name === key;
     const savedStates = await format.listSavedStates(createServerFiles(dirname(path), stateBytesMax));
     const timeSlice = new TimeSlice();
     const readSavedState = async (index: bigint) =>
-      await savedStates.find((savedState) => savedState.index === index)?.read(isRequested);
+      await savedStates.find((savedState) => savedState.index === index)?.read(needsValue);
     let replay: ForeignReplay | undefined;
     let expectedIndex: bigint | undefined;
     let knowsAllKeys = false;
@@ -45,13 +45,13 @@ export function openChangeReplay(
           if (isFirstEntry) gaps.startIndex = index - 1n;
           else gaps.indexesAfterGaps.push(index);
           knowsAllKeys = index === 1n && !startsFromNonEmptyState;
-          replay = format.createReplay({ isComplete: knowsAllKeys, isRequested });
+          replay = format.createReplay({ isComplete: knowsAllKeys, needsValue });
         }
         // If a snapshot ends just before this entry, continue from it, because it knows all keys.
         const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
         if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
         const restoredItems =
-          needsRestored && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
+          needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
         if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
         expectedIndex = index + 1n;
         entries.push({ segmentItem, frame, restored: restoredItems, effect: replay.apply(frame) });

@@ -25,7 +25,7 @@ export async function openStateReplay(
   const targetIndex = target instanceof Date ? estimate?.index : target;
   const { saved, skippedIndexes } = await findSavedState(location, targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
-  const replay = saved?.replay ?? format.createReplay({ isComplete: true, isRequested: needsValue });
+  const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
   let startsFromNonEmptyState = false;
   const onInitialState = (isNonEmpty: boolean) => {
     startsFromNonEmptyState = isNonEmpty;

@@ -20,13 +20,13 @@ const CONDITION_ASSUMPTION = 'its condition held';
  */
 export class KeyReplay implements ForeignReplay {
   readonly #items = new Map<string, StoredItem>();
-  readonly #isRequested: (key: string) => boolean;
+  readonly #needsValue: (key: string) => boolean;
   /** The keys whose value or absence the log has shown; undefined if the replay knows all keys. */
   readonly #seenKeys: Set<string> | undefined;
 
-  constructor({ isComplete, isRequested }: ForeignReplayOptions) {
+  constructor({ isComplete, needsValue }: ForeignReplayOptions) {
     this.#seenKeys = isComplete ? undefined : new Set();
-    this.#isRequested = isRequested;
+    this.#needsValue = needsValue;
   }
 
   apply({ index, foreign }: LogEntry): ForeignEffect {
@@ -47,7 +47,7 @@ export class KeyReplay implements ForeignReplay {
   /** Sets a key without reporting a change, as when loading a saved state. */
   restore(key: string, value: Uint8Array, index: bigint, assumedPreviousIndex?: bigint): void {
     this.#items.set(key, {
-      value: copyOrFingerprint(value, this.#isRequested(key)),
+      value: copyOrFingerprint(value, this.#needsValue(key)),
       modifyIndex: index,
       assumedPreviousIndex,
     });

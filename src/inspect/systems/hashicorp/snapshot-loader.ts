@@ -31,7 +31,7 @@ export class SnapshotLoader {
   #isDamaged = false;
 
   constructor(needsValue: (key: string) => boolean) {
-    this.#replay = new HashicorpReplay({ isComplete: true, isRequested: needsValue });
+    this.#replay = new HashicorpReplay({ isComplete: true, needsValue });
   }
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */

@@ -109,7 +109,7 @@ export class SafetyChecks {
       const { level = 0 } = status;
       const tooOldNode =
         level > this.#highestLevel
-          ? stableMembers.find(({ highestReleaseRun }) => highestReleaseRun < level)
+          ? stableMembers.find(({ highestReleaseStarted }) => highestReleaseStarted < level)
           : undefined;
       this.#highestLevel = Math.max(this.#highestLevel, level);
       if (tooOldNode !== undefined)

@@ -125,7 +125,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
 });
 
 it('in a compacted log of Consul, a condition on a key that no entry has shown counts as true', () => {
-  const replay = new KeyReplay({ isComplete: false, isRequested: () => true });
+  const replay = new KeyReplay({ isComplete: false, needsValue: () => true });
   const apply = (index: bigint, change: RequestedChange) => {
     const payload = { kind: 'foreign', shownKind: 'command', description: '', changes: [change] } as const;
     const foreign = new ForeignDetails(() => payload, 0);

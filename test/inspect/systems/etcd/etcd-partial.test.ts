@@ -42,8 +42,8 @@ function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
 
 it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {
   const isWanted = () => true;
-  const whole = EtcdEffectReplay.create({ isComplete: true, isRequested: isWanted });
-  const partial = EtcdEffectReplay.create({ isComplete: false, isRequested: isWanted });
+  const whole = EtcdEffectReplay.create({ isComplete: true, needsValue: isWanted });
+  const partial = EtcdEffectReplay.create({ isComplete: false, needsValue: isWanted });
   const mistakes: string[] = [];
   let sureCount = 0;
   for (const entry of await entriesIn('mixed')) {

@@ -128,7 +128,7 @@ describe('the history of a key in Consul', () => {
   });
 
   it('does not guess what the missing first entries decide', async () => {
-    const replay = new HashicorpReplay({ isComplete: false, isRequested: all });
+    const replay = new HashicorpReplay({ isComplete: false, needsValue: all });
     const words: Record<string, string> = {};
     for await (const { item } of (await sourceIn(CONSUL)).read()) {
       if (item.type === 'problem' || item.frame.index < 16n) continue;
@@ -149,7 +149,7 @@ describe('the history of a key in Consul', () => {
 });
 
 it('an unknown operation has no effect, even if it is named like a property of every object', () => {
-  const replay = new ConsulReplay({ isComplete: true, isRequested: all });
+  const replay = new ConsulReplay({ isComplete: true, needsValue: all });
   const fields = new Map([['Op', toBytes('constructor')]]);
   expect(replay.apply({ type: 2, fields }, 1n)).toEqual({ changes: [] });
 });

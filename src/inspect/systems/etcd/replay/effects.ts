@@ -42,8 +42,8 @@ export class EtcdEffectReplay implements ForeignReplay {
     this.#needsValue = needsValue;
   }
 
-  static create({ isComplete, isRequested }: ForeignReplayOptions): EtcdEffectReplay {
-    const needsValueOfKey = (key: BinaryKey) => isRequested(decodeKeyText(key));
+  static create({ isComplete, needsValue }: ForeignReplayOptions): EtcdEffectReplay {
+    const needsValueOfKey = (key: BinaryKey) => needsValue(decodeKeyText(key));
     return new EtcdEffectReplay(
       isComplete
         ? new EtcdReplay({ keys: new KeyStore(needsValueOfKey), permissions: new AuthStore() })

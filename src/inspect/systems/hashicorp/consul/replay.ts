@@ -35,8 +35,8 @@ export class ConsulReplay {
   /** Whether the current entry has a condition on the catalog, which this replay cannot evaluate. */
   #hasCatalogCondition = false;
 
-  constructor({ isComplete, isRequested }: ForeignReplayOptions) {
-    this.#keys = new ConsulKeyStore(this.#journal, isComplete, isRequested);
+  constructor({ isComplete, needsValue }: ForeignReplayOptions) {
+    this.#keys = new ConsulKeyStore(this.#journal, isComplete, needsValue);
     this.#catalog = new ConsulCatalog(this.#journal, isComplete, (id, session, reason) => {
       const cause = `${describeSession(id, session)} ended: ${reason}`;
       this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#currentIndex, cause });

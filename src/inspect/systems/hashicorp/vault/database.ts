@@ -93,9 +93,9 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 }
 
 /** Loads the keys in `vault.db` to start a replay. Returns undefined if it is damaged or Vault keeps writing to it. */
-export function* readVaultKeys(needsValueOfKey: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
+export function* readVaultKeys(needsValue: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const replay = new HashicorpReplay({ isComplete: true, isRequested: needsValueOfKey });
+    const replay = new HashicorpReplay({ isComplete: true, needsValue });
     // `0n` is the index of the key's last change, which `vault.db` does not store.
     const report = yield* readAhead(
       readDatabase(({ key, value }) => replay.keyReplay.restore(decodeUtf8(key), value, 0n)),

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { batchCommands } from '../../src/client/command-batches.ts';
-import { classifyBatchResult } from '../../src/client/response-outcome.ts';
+import { groupIntoSeries } from '../../src/client/command-series.ts';
+import { classifySeriesResult } from '../../src/client/response-outcome.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { RaftErrorCode } from '../../src/lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../../src/lib/limits.ts';
 
 describe('a series of commands', () => {
   it.each([2, SESSION_COMMANDS_MAX])('sends the %i before an invalid one, and then throws', async (count) => {
-    const batches = batchCommands([...Array.from({ length: count }, () => 'a'), '', 'b']);
+    const batches = groupIntoSeries([...Array.from({ length: count }, () => 'a'), '', 'b']);
     expect(await batches.next()).toMatchObject({ value: { count } });
     // An error that nobody waits for would end the process in this time.
     await new Promise((resolve) => setImmediate(resolve));
@@ -19,7 +19,7 @@ describe('a series of commands', () => {
       yield 'a';
       await new Promise(() => {});
     }
-    for await (const { body } of batchCommands(endless())) {
+    for await (const { body } of groupIntoSeries(endless())) {
       expect(decodeUtf8(body)).toBe('a\n');
       break;
     }
@@ -31,7 +31,7 @@ describe('a series of commands', () => {
       { error: { code, message: 'It failed.', suggestions: [] } },
     ];
     const body = encodeUtf8(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
-    return classifyBatchResult('http://a', { type: 'answered', status: 200, headers: {}, body }, 3).type;
+    return classifySeriesResult('http://a', { type: 'answered', status: 200, headers: {}, body }, 3).type;
   };
 
   it('is certainly not applied only if none of its commands was', () => {

@@ -6,16 +6,16 @@ import { encodeCommandLines, fitsOnOneLine } from './protocol/command-lines.ts';
 export type Commands = Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
 
 /** Commands that are sent together, one per line. */
-export interface CommandBatch {
+export interface CommandSeries {
   readonly count: number;
   readonly body: Uint8Array;
 }
 
 /**
- * Groups the commands that are available right now into batches, without waiting for more. If `commands` throws, the
+ * Groups the commands that are available right now into series, without waiting for more. If `commands` throws, the
  * commands before the error are yielded first.
  */
-export async function* batchCommands(commands: Commands): AsyncGenerator<CommandBatch, void> {
+export async function* groupIntoSeries(commands: Commands): AsyncGenerator<CommandSeries, void> {
   const lineIterator = encodeAndValidate(commands);
   /** The empty `catch` only prevents an unhandled rejection: awaiting the promise still throws. */
   const requestNextLine = () => {
@@ -27,14 +27,14 @@ export async function* batchCommands(commands: Commands): AsyncGenerator<Command
     let pendingLine = requestNextLine();
     while ((await pendingLine).done !== true) {
       const lines: Uint8Array[] = [];
-      let batchBytes = 0;
+      let seriesBytes = 0;
       const nextEventLoopTurn = new Promise<undefined>((resolve) => setImmediate(resolve, undefined));
       while (lines.length < SESSION_COMMANDS_MAX) {
-        // End the batch if the next command is not ready within this turn of the event loop, or if reading it failed.
+        // End the series if the next command is not ready within this turn of the event loop, or if reading it failed.
         const line = await Promise.race([pendingLine, nextEventLoopTurn]).catch(() => undefined);
         if (line === undefined || line.done === true) break;
-        batchBytes += line.value.length;
-        if (batchBytes > COMMAND_BYTES_MAX && lines.length > 0) break;
+        seriesBytes += line.value.length;
+        if (seriesBytes > COMMAND_BYTES_MAX && lines.length > 0) break;
         lines.push(line.value);
         pendingLine = requestNextLine();
       }
