@@ -32,6 +32,7 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
+import { BusyConnections } from './busy-connections.ts';
 import { CallBatcher } from './call-batcher.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
@@ -131,6 +132,7 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #agents: HttpAgents;
   /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
   readonly #longPollAgents: HttpAgents;
+  readonly #busyConnections: BusyConnections;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
   readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
@@ -159,6 +161,7 @@ class HttpClient extends Coordinator implements RaftClient {
       options.credentials,
       this.#agents.expectedCluster,
     );
+    this.#busyConnections = new BusyConnections(this.#agents, options.credentials);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
     const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
     this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
@@ -301,6 +304,7 @@ class HttpClient extends Coordinator implements RaftClient {
     super.close();
     this.#agents.destroy();
     this.#longPollAgents.destroy();
+    this.#busyConnections.destroy();
   }
 
   [Symbol.dispose](): void {
@@ -496,11 +500,13 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Posts a request that is safe to repeat. It fails early if the leader hangs and is replaced. */
   #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
-    return this.#leaderWatchdog.guard(server, (leaderReplacedSignal) =>
-      postToServer(this.#agents, server, request, {
-        signal: signal === undefined ? leaderReplacedSignal : AbortSignal.any([signal, leaderReplacedSignal]),
-      }),
-    );
+    return this.#leaderWatchdog.guard(server, (leaderReplaced) => {
+      const either = signal === undefined ? leaderReplaced : AbortSignal.any([signal, leaderReplaced]);
+      // The response to a series ends its connection, so a pool gains nothing.
+      return request.path === PATHS.commands
+        ? postToServer(this.#agents, server, request, { signal: either })
+        : this.#busyConnections.post(server, request, either);
+    });
   }
 
   /** Whether `server` is unresponsive while another node is the leader. */

@@ -15,6 +15,8 @@ export class LeaderWatchdog {
   readonly #isReplaced: (server: string) => Promise<boolean>;
   /** Requests in flight, oldest first. */
   readonly #pending = new Set<PendingRequest>();
+  /** Controllers are reused, because creating one is slow. */
+  readonly #spareControllers: AbortController[] = [];
   #timer: NodeJS.Timeout | undefined;
 
   /** `isReplaced` must not reject. */
@@ -24,13 +26,15 @@ export class LeaderWatchdog {
 
   /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
   async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const request = { server, startedMs: performance.now(), abortController: new AbortController() };
+    const abortController = this.#spareControllers.pop() ?? new AbortController();
+    const request = { server, startedMs: performance.now(), abortController };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
     try {
       return await send(request.abortController.signal);
     } finally {
       this.#pending.delete(request);
+      if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
     }
   }
 

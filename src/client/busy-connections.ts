@@ -1,0 +1,75 @@
+import type { Pool } from 'undici';
+import { CLIENT_CONNECTIONS_MAX, RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
+import { type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
+import { type PostRequest, postToServer } from './http-request.ts';
+
+/** Loading undici takes as long as it saves in a few hundred requests, so a short-lived client does without it. */
+const REQUESTS_BEFORE_UNDICI = 200;
+
+/**
+ * Posts a client's commands and queries: at first with `node:http`, and once the client has proved busy with undici,
+ * which takes half the CPU time (docs/decisions/0007-node-http-client.md).
+ */
+export class BusyConnections {
+  readonly #agents: HttpAgents;
+  readonly #credentials: Credentials | undefined;
+  readonly #pools = new Map<string, Pool>();
+  #requestCount = 0;
+  #openPool: ((server: string) => Pool) | undefined;
+
+  constructor(agents: HttpAgents, credentials: Credentials | undefined) {
+    this.#agents = agents;
+    this.#credentials = credentials;
+  }
+
+  /** Never rejects. */
+  async post(server: string, request: PostRequest, signal: AbortSignal): Promise<ExchangeResult> {
+    if (++this.#requestCount === REQUESTS_BEFORE_UNDICI) void this.#loadUndici();
+    const pool = this.#findPool(server);
+    if (pool === undefined) return await postToServer(this.#agents, server, request, { signal });
+    const { path, body, timeoutMs, responseBytesMax = RESPONSE_BYTES_MAX } = request;
+    const headers = {
+      'content-type': 'application/octet-stream',
+      ...request.headers,
+      ...this.#agents.expectedCluster?.headers,
+    };
+    const deadlineMs = performance.now() + timeoutMs;
+    const exchange = await sendExchange(pool, {
+      method: 'POST',
+      path,
+      headers,
+      body,
+      timeoutMs,
+      responseBytesMax,
+      signal,
+    });
+    if (exchange.type === 'answered' || exchange.sent || exchange.cause !== 'connection') return exchange;
+    // Only `node:http` tells why a connection fails, such as for an expired certificate.
+    const remainingMs = Math.max(1, deadlineMs - performance.now());
+    return await postToServer(this.#agents, server, { ...request, timeoutMs: remainingMs }, { signal });
+  }
+
+  destroy(): void {
+    for (const pool of this.#pools.values()) void pool.destroy();
+    this.#pools.clear();
+  }
+
+  async #loadUndici(): Promise<void> {
+    // The file may be gone after an upgrade of the package. `node:http` still works then.
+    const pools = await import('../net/http/open-pool.ts').catch(() => undefined);
+    this.#openPool = pools && ((server) => pools.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials));
+  }
+
+  #findPool(server: string): Pool | undefined {
+    const existing = this.#pools.get(server);
+    if (existing !== undefined || this.#openPool === undefined) return existing;
+    // undici takes no path in a base URL, and `node:http` reports an address that is invalid or needs a certificate.
+    if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
+      return undefined;
+    const pool = this.#openPool(server);
+    this.#pools.set(server, pool);
+    return pool;
+  }
+}
