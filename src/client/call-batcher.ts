@@ -1,7 +1,7 @@
 // Sends the concurrent calls of a client in one HTTP request. Each call gets the same result as if it were sent alone,
 // so sessions, retries and errors do not depend on batching.
 
-import { CALL_BATCH_CALLS_MAX, RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { ExchangeResult, FailureCause } from '../net/http/exchange.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { SessionPlace } from '../raft/model/session-command.ts';
@@ -26,6 +26,9 @@ interface PendingCall {
   readonly call: Call;
   readonly resolve: (result: ExchangeResult | Promise<ExchangeResult>) => void;
 }
+
+/** Fewer than a node accepts, so that it can work on one batch while the client handles the response to another. */
+const BATCH_CALLS_MAX = 32;
 
 /** Well below one socket read: a node's HTTP fast path serves a request only if it arrives in a single read. */
 const BATCH_BYTES_MAX = 32 * 1024;
@@ -94,7 +97,7 @@ export class CallBatcher {
     let bytes = 0;
     const firstExcluded = queue.findIndex(({ call: { server, body, signal } }, position) => {
       bytes += BATCH_CALLS.headerBytes + body.length;
-      const isFull = position === CALL_BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
+      const isFull = position === BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
       return isFull || server === refusingServer || signal?.aborted === true;
     });
     return firstExcluded === -1 ? queue.length : firstExcluded;
