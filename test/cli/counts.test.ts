@@ -53,7 +53,7 @@ describe('a log of one entry', () => {
   it('is compared as one of 1 entry', async () => {
     await using dir = await TempDir.make();
     const logOf = async (name: string, bytes: Uint8Array) =>
-      ({ name, location: await locateLog(await dir.write(name, bytes)), writer: 'none' }) as const;
+      ({ name, location: await locateLog(await dir.write(name, bytes)), writerStatus: 'none' }) as const;
     const comparison = diffLogs([await logOf('short', ONE), await logOf('long', LOG)]);
     let next = await comparison.next();
     while (next.done !== true) next = await comparison.next();

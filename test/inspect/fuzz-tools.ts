@@ -87,17 +87,17 @@ async function answered(use: () => Promise<unknown>): Promise<void> {
  */
 async function lookAt({
   location,
-  writer,
+  writerStatus,
 }: NamedLog): Promise<{ readonly entries: number; readonly isWhole: boolean }> {
   let entries = 0;
   let isWhole = true;
-  for (const report of await collect(verifyLog(location, { writer }))) {
+  for (const report of await collect(verifyLog(location, { writerStatus }))) {
     renderVerifyReport(report);
     entries += report.entries;
     isWhole &&= report.ok;
   }
   const progress = await createLogProgress(location, () => {});
-  const options = { writer, progress };
+  const options = { writerStatus, progress };
   const rows = await collect(inspectLog(location, options));
   for (const row of rows) formatInspectRow(row);
   const stats = await computeLogStats(location, options);
@@ -111,9 +111,9 @@ async function lookAt({
 }
 
 /** Every format has the same entries. */
-async function exportAs({ location, writer }: NamedLog, entries: number): Promise<void> {
+async function exportAs({ location, writerStatus }: NamedLog, entries: number): Promise<void> {
   const counts = [noCount(), noCount(), noCount()] as const;
-  const options = { writer };
+  const options = { writerStatus };
   const ndjson = (await collect(exportAsText(location, 'ndjson', counts[0], options))).join('');
   for (const line of ndjson.split('\n').slice(0, -1)) JSON.parse(line);
   await collect(exportAsText(location, 'csv', counts[1], { ...options, selection: SELECTION }));

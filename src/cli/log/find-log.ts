@@ -31,7 +31,7 @@ export const optionalLogArgument = {
 export interface ResolvedLog {
   readonly location: LogLocation;
   /** Whether a running node is writing to the log. */
-  readonly writer: WriterStatus;
+  readonly writerStatus: WriterStatus;
 }
 
 /**
@@ -44,9 +44,9 @@ export async function findLog(
   clusterDir: string | undefined,
   note: (text: string) => void,
 ): Promise<ResolvedLog> {
-  if (name === STDIO_PATH) return { location: await locateStdinLog(), writer: 'none' };
+  if (name === STDIO_PATH) return { location: await locateStdinLog(), writerStatus: 'none' };
   const location = await locateLogOrExplain(await resolveLogPath(name, clusterDir), clusterDir);
-  return { location, writer: await detectWriterStatus(location, note) };
+  return { location, writerStatus: await detectWriterStatus(location, note) };
 }
 
 /** Returns `path`, or for `-` the path of a copy of standard input. */

@@ -46,11 +46,11 @@ With --machine FILE, state is that of the machine, and text replaces key and val
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
     const machine = await loadReplayMachine(flags.machine);
-    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
     const result = await withThroughputBar('Replaying', async ({ update }) => {
-      const options = { writer, progress: await createLogProgress(location, update) };
+      const options = { writerStatus, progress: await createLogProgress(location, update) };
       if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
       const condition = await compileBisectCondition(flags.when);
       return await bisectLog(createLogSource(location), condition, { ...options, secrets: masker });

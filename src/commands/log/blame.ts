@@ -38,11 +38,15 @@ writing.`;
     const { key } = args;
     let hasFoundChange = false;
     const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
-    const { location, writer } = await this.requireLog(logName, flags.dir);
+    const { location, writerStatus } = await this.requireLog(logName, flags.dir);
     const masker = this.createMasker(flags);
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets: masker });
+      const keyHistory = await readKeyHistory(createLogSource(location), key, {
+        writerStatus,
+        progress,
+        secrets: masker,
+      });
       if (keyHistory.startIndex > 0n)
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)

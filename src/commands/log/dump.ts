@@ -27,12 +27,11 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    // `writer` tells whether a running node is writing to the log.
-    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();
     const masker = this.createMasker(flags, /* isForPrograms */ true);
-    for await (const row of dumpLog(location, { writer, selection, matches: matchCount, secrets: masker }))
+    for await (const row of dumpLog(location, { writerStatus, selection, matches: matchCount, secrets: masker }))
       await this.writeJson(row);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));

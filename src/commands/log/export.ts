@@ -68,7 +68,7 @@ directory that records it. The command is read-only and works while a node is wr
         `--format ${format}`,
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
-    const { location, writer: writerStatus } = await this.requireLog(
+    const { location, writerStatus } = await this.requireLog(
       args.log,
       flags.dir,
       format === 'original' ? findNativeLog : findLog,
@@ -80,7 +80,7 @@ directory that records it. The command is read-only and works while a node is wr
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
         outputPath === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
-      const options = { writer: writerStatus, selection, progress, secrets: masker };
+      const options = { writerStatus, selection, progress, secrets: masker };
       if (format === 'original') {
         const commitIndex = await resolveCommitIndex(location, committedIndex);
         await this.#writeOutput(exportPeterbourgonLog(location, commitIndex, counters, progress), outputPath);

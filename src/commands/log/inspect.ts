@@ -51,8 +51,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw createUsageError('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
-    // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
@@ -62,7 +61,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     if (isFullScreen) {
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
-      const request = { location, writer, machine, ...selectionOptions, name: args.log };
+      const request = { location, writerStatus, machine, ...selectionOptions, name: args.log };
       return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     }
     this.print(formatInspectHeading());
@@ -72,7 +71,13 @@ and works while a node is writing: an unfinished write does not count as damage.
       return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
     }
     const matchCount = new MatchCount();
-    const options = { writer, selection, matches: matchCount, secrets: masker, previewMax: this.#previewLengthMax };
+    const options = {
+      writerStatus,
+      selection,
+      matches: matchCount,
+      secrets: masker,
+      previewMax: this.#previewLengthMax,
+    };
     for await (const row of inspectLog(location, options)) await this.#printRow(row);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));

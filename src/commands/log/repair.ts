@@ -158,9 +158,9 @@ async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | un
   });
 }
 
-async function openDonor({ location, writer }: ResolvedLog, onProgress: OnProgress): Promise<Donor> {
+async function openDonor({ location, writerStatus }: ResolvedLog, onProgress: OnProgress): Promise<Donor> {
   const progress = await createLogProgress(location, onProgress);
-  return await Donor.open({ name: location.path, location, writer, progress });
+  return await Donor.open({ name: location.path, location, writerStatus, progress });
 }
 
 /** Throws if the user named one segment file inside a data directory, instead of the directory. */
@@ -179,7 +179,7 @@ async function throwIfSameLog({ location }: ResolvedLog, donorLog: ResolvedLog):
   if (path === donorPath) throw createUsageError('--from must be the log of another node.');
 }
 
-function throwIfInUse({ location, writer: writerStatus }: ResolvedLog): void {
+function throwIfInUse({ location, writerStatus }: ResolvedLog): void {
   if (writerStatus === 'none') return;
   const nodeName = basename(getDataDirectory(location) ?? 'NODE');
   const subject = writerStatus === 'running' ? 'A node is using' : 'A node may be using';

@@ -110,11 +110,11 @@ command is read-only and works while a node is writing.`;
     { at, dir }: StateFlags,
     readState: (location: LogLocation, options: ReplayReadOptions) => Promise<State>,
   ) {
-    const { location, writer } = await this.requireLog(log, dir);
+    const { location, writerStatus } = await this.requireLog(log, dir);
     this.note(describeTimeFlags({ at }));
     const commitIndex = await createLogSource(location).readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readState(location, { writer, progress: await createLogProgress(location, update) }),
+      readState(location, { writerStatus, progress: await createLogProgress(location, update) }),
     );
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)

@@ -53,11 +53,10 @@ writing.`;
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
-    // `writer` tells whether a running node is writing to the log.
-    const { location, writer } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const masker = this.createMasker(flags);
-    const options = { separators: flags.separators, depth: flags.depth, writer, selection, secrets: masker };
+    const options = { separators: flags.separators, depth: flags.depth, writerStatus, selection, secrets: masker };
     const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, { ...options, progress: await createLogProgress(location, update) }),
     );

@@ -40,9 +40,9 @@ The command is read-only and works while a node is writing: an unfinished write 
     const { args, flags } = await this.parse(LogVerify);
     const stateFile = await this.#verifyStateFile(args.log);
     if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
-    const { location, writer: writerStatus } = await findLog(args.log, flags.dir, this.note);
+    const { location, writerStatus } = await findLog(args.log, flags.dir, this.note);
     const verdict = await withThroughputBar('Checking', async (bar) => {
-      const reports = createLogSource(location).verify({ writer: writerStatus, onProgress: bar.update });
+      const reports = createLogSource(location).verify({ writerStatus, onProgress: bar.update });
       for (;;) {
         // The generator yields one report for each file, and returns the overall verdict.
         const { done, value } = await reports.next();

@@ -168,7 +168,7 @@ export class LogIndexer implements Indexer {
       },
       problem: (rawProblem) => {
         const problem = escalateTornTail(rawProblem, requiredLastIndex);
-        if (this.#isPastSelection || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
+        if (this.#isPastSelection || (this.#options.writerStatus === 'running' && isUnfinishedTail(problem))) return;
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
       },
     };

@@ -37,7 +37,7 @@ const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface KeyHistoryLoaderOptions {
   /** Whether a node is writing to the log. Default: `none`. */
-  readonly writer?: WriterStatus | undefined;
+  readonly writerStatus?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
   /** The memory limit for the changes before the queried entry, and for those after it. Default: see `ChangeWindow`. */
   readonly sideBytesMax?: number | undefined;
@@ -214,9 +214,9 @@ class LogPass {
   /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
   async *#read(signal: AbortSignal): AsyncGenerator<void, void> {
     const key = this.onlyKey;
-    const { writer = 'none', areSecretsMasked } = this.#options;
+    const { writerStatus = 'none', areSecretsMasked } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
-    const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
+    const replay = await this.#source.replay({ goal: 'changes', key, writerStatus, stateBytesMax, signal });
     const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), decodesValues: true });
     this.#recorder = recorder;
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;

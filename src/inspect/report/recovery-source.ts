@@ -106,10 +106,10 @@ function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: nu
 
 /** Runs the checks of `raft log verify` and returns only the overall result. */
 export async function verifyNamedLog(
-  { location, writer: writerStatus }: NamedLog,
+  { location, writerStatus }: NamedLog,
   onProgress: OnProgress = () => {},
 ): Promise<VerifyOutcome> {
-  const reports = createLogSource(location).verify({ writer: writerStatus, onProgress });
+  const reports = createLogSource(location).verify({ writerStatus, onProgress });
   for (;;) {
     const { done, value } = await reports.next();
     if (done === true) return value;

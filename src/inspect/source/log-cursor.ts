@@ -15,7 +15,7 @@ export interface NamedLog {
   readonly name: string;
   readonly location: LogLocation;
   /** Whether a process may be writing to the log. */
-  readonly writer: WriterStatus;
+  readonly writerStatus: WriterStatus;
   readonly progress?: LogProgress | undefined;
 }
 
@@ -40,7 +40,7 @@ export class LogCursor {
   private constructor(log: NamedLog, commitHint: bigint) {
     this.log = log;
     this.#commitHint = commitHint;
-    this.#items = createLogSource(log.location).read({ writer: log.writer });
+    this.#items = createLogSource(log.location).read({ writerStatus: log.writerStatus });
   }
 
   static async open(log: NamedLog): Promise<LogCursor> {

@@ -12,7 +12,7 @@ export type WriterStatus = 'none' | 'running' | 'unknown';
 
 export interface ReadOptions {
   /** Whether a node is writing to the log. Default: `none`. */
-  readonly writer?: WriterStatus;
+  readonly writerStatus?: WriterStatus;
   /**
    * Whether to mark entries that later ones have replaced, which only logs of other systems (such as etcd) contain.
    * This can take a second pass over the log. Default: true.
@@ -41,7 +41,8 @@ export async function* readLog(
         if (item.type === 'entry') yield { segment, item };
         else {
           const problem = escalateTornTail(item.problem, requiredLastIndex);
-          if (options.writer !== 'running' || !isUnfinishedTail(problem)) yield { segment, item: { ...item, problem } };
+          if (options.writerStatus !== 'running' || !isUnfinishedTail(problem))
+            yield { segment, item: { ...item, problem } };
         }
       }
       step = await batches.next();

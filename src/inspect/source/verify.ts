@@ -62,7 +62,7 @@ export async function* verifyLog(
   location: LogLocation,
   options: VerifyOptions = {},
 ): AsyncGenerator<VerifyReport, void> {
-  const writerStatus = options.writer ?? 'none';
+  const writerStatus = options.writerStatus ?? 'none';
   const totalBytes = await readLogSize(location);
   const crcChecker = BatchCrcChecker.create();
   let continuity: Continuity = {};

@@ -160,8 +160,8 @@ function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][numb
 async function diffSurvivorLogs(survivors: readonly Survivor[]): Promise<DiffSummary> {
   const diffSteps = diffLogs(
     survivors.flatMap(({ name, location }) =>
-      // `writer: 'none'`: no running process appends to these logs.
-      location === undefined ? [] : { name, location, writer: 'none' },
+      // `writerStatus: 'none'`: no running process appends to these logs.
+      location === undefined ? [] : { name, location, writerStatus: 'none' },
     ),
   );
   for (;;) {

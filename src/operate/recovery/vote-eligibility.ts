@@ -50,7 +50,11 @@ export async function canVoteAfterRepair(
     return false;
   if (survivor.location === undefined || donorSurvivor.location === undefined) return false;
   const survey = await surveyLog(survivor.location);
-  await using donor = await Donor.open({ name: donorSurvivor.name, location: donorSurvivor.location, writer: 'none' });
+  await using donor = await Donor.open({
+    name: donorSurvivor.name,
+    location: donorSurvivor.location,
+    writerStatus: 'none',
+  });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
   // `abstainThrough` is set if the repair would still lose entries.
   return verdict === 'repairable' && abstainThrough === undefined;

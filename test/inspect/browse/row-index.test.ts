@@ -150,7 +150,7 @@ describe('an index that is brought up to date', () => {
     await using dir = await TempDir.make();
     const bytes = concatBytes([encodeFrames(entries), new Uint8Array(500)]);
     await dir.write(segmentName(1), bytes);
-    const indexer = new LogIndexer(await locateLog(dir.path), { writer: 'running' });
+    const indexer = new LogIndexer(await locateLog(dir.path), { writerStatus: 'running' });
     await indexer.update();
     expect(indexer.rows.rowCount).toBe(40);
     expect(indexer.rows.damageCount).toBe(0);

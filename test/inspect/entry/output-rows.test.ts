@@ -163,7 +163,7 @@ describe('inspect', () => {
     const bytes = concatBytes([encodeFrames(plainLog(3, 76)), new Uint8Array(600)]);
     const location = await locateLog(await dir.write('node.log', bytes));
     expect((await collect(inspectLog(location))).map((row) => row.type)).toEqual(['entry', 'entry', 'entry', 'damage']);
-    expect((await collect(inspectLog(location, { writer: 'running' }))).length).toBe(3);
+    expect((await collect(inspectLog(location, { writerStatus: 'running' }))).length).toBe(3);
   });
 
   it.each([

@@ -126,7 +126,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const logs = [location, other].map((each) => ({
       name: each.path,
       location: each,
-      writer: 'none' as const,
+      writerStatus: 'none' as const,
     }));
     expect(found(JSON.stringify(await collect(diffLogs(logs, { secrets: masked }))))).toEqual([]);
   });

@@ -22,7 +22,7 @@ export async function planFor(location: LogLocation, other?: LogLocation): Promi
 }
 
 export function donorOf(location: LogLocation): Promise<Donor> {
-  return Donor.open({ name: 'other', location, writer: 'none' });
+  return Donor.open({ name: 'other', location, writerStatus: 'none' });
 }
 
 export async function apply(location: LogLocation, other?: LogLocation): Promise<RepairPlan> {

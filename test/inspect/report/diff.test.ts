@@ -30,7 +30,7 @@ async function compare(...files: readonly Uint8Array[]): Promise<Found> {
   const logs: NamedLog[] = [];
   for (const [i, bytes] of files.entries()) {
     const name = 'abcdefg'.charAt(i);
-    logs.push({ name, location: await locateLog(await dir.write(name, bytes)), writer: 'none' });
+    logs.push({ name, location: await locateLog(await dir.write(name, bytes)), writerStatus: 'none' });
   }
   return await collectDiff(logs);
 }
@@ -44,7 +44,7 @@ async function compareNodes(
   for (const [name, [bytes, committed]] of Object.entries(nodes)) {
     await dir.write(`${name}/${segmentName(1)}`, bytes);
     await dir.write(`${name}/commit`, encodeCommitHint(logIndex(committed)));
-    logs.push({ name, location: await locateLog(`${dir.path}/${name}`), writer: 'none' });
+    logs.push({ name, location: await locateLog(`${dir.path}/${name}`), writerStatus: 'none' });
   }
   return await collectDiff(logs);
 }

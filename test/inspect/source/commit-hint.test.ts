@@ -20,8 +20,8 @@ function hundreds(from: number, to: number): Uint8Array {
   return encodeFrames(plainLog(to, 76).slice(from - 1));
 }
 
-async function verify(path: string, writer: 'none' | 'running' = 'none') {
-  return collect(verifyLog(await locateLog(path), { writer }));
+async function verify(path: string, writerStatus: 'none' | 'running' = 'none') {
+  return collect(verifyLog(await locateLog(path), { writerStatus }));
 }
 
 /** Whether a node starts on what is on the disk; where it does not, because it refuses. */
@@ -217,7 +217,7 @@ describe('the log of a node that runs', () => {
     const found = await locateLog(dir.path);
     await dir.write(segmentName(6), hundreds(6, 8));
     await dir.write('commit', encodeCommitHint(logIndex(8)));
-    expect(await collect(verifyLog(found, { writer: 'running' }))).toMatchObject([{ ok: true, problems: [] }]);
+    expect(await collect(verifyLog(found, { writerStatus: 'running' }))).toMatchObject([{ ok: true, problems: [] }]);
   });
 
   it('may have an unfinished tail behind the hint, and has lost entries where it ends before it', async () => {

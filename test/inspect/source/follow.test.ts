@@ -187,7 +187,7 @@ describe('a log that is written meanwhile', () => {
     });
     let looks = 0;
     while (!isWritten) {
-      for await (const report of verifyLog(location, { writer: 'running' })) {
+      for await (const report of verifyLog(location, { writerStatus: 'running' })) {
         expect(report.problems).toEqual([]);
         expect(report.ok).toBe(true);
         expect(report.entries).toBe(Number(report.last?.index ?? 0));

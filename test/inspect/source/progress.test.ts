@@ -60,7 +60,7 @@ describe('how far a log is read', () => {
     const logs = ['a', 'b'].map((name, at) => ({
       name,
       location,
-      writer: 'none' as const,
+      writerStatus: 'none' as const,
       progress: progress[at],
     }));
 

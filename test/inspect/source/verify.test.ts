@@ -106,12 +106,12 @@ describe('verify', () => {
   it('takes the unfinished tail of a running node for no problem, and damage for one', async () => {
     await using dir = await TempDir.make();
     const path = await dir.write(segmentName(1), concatBytes([hundreds(1, 3).subarray(0, 270), new Uint8Array(900)]));
-    const unfinished = await collect(verifyLog(await locateLog(path), { writer: 'running' }));
+    const unfinished = await collect(verifyLog(await locateLog(path), { writerStatus: 'running' }));
     expect(unfinished).toMatchObject([{ entries: 2, problems: [], ok: true }]);
     const damaged = hundreds(1, 3);
     damaged[150] = 0;
     await dir.write(segmentName(1), damaged);
-    const reports = await collect(verifyLog(await locateLog(path), { writer: 'running' }));
+    const reports = await collect(verifyLog(await locateLog(path), { writerStatus: 'running' }));
     expect(reports).toMatchObject([{ entries: 2, problems: [{ problem: 'checksum-mismatch' }], ok: false }]);
   });
 });

@@ -80,10 +80,10 @@ class Inspector {
       machine: request.machine,
       onUpdate: () => this.#redraw(),
     });
-    const { writer, isFollowing, areSecretsMasked } = request;
+    const { writerStatus, isFollowing, areSecretsMasked } = request;
     this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
-      writer,
+      writerStatus,
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.rows, {

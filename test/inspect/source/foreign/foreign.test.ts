@@ -58,7 +58,7 @@ describe('the log of a deposed leader of etcd', () => {
   it('agrees with the log of another member', async () => {
     const names = ['etcd/deposed', 'etcd/other'];
     const locations = await Promise.all(names.map((name) => locateAnyLog(join(FIXTURES, name))));
-    const comparison = diffLogs(locations.map((location) => ({ name: location.path, location, writer: 'none' })));
+    const comparison = diffLogs(locations.map((location) => ({ name: location.path, location, writerStatus: 'none' })));
     const { value } = await comparison.next();
     expect(value).toMatchObject({ type: 'summary', agreeThrough: '20', divergeAt: null, conflicts: 0 });
   });
@@ -84,7 +84,7 @@ async function compare(...paths: readonly string[]) {
       async (path): Promise<NamedLog> => ({
         name: path,
         location: await locateAnyLog(resolve(FIXTURES, path)),
-        writer: 'none',
+        writerStatus: 'none',
       }),
     ),
   );
