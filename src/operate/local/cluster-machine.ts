@@ -25,10 +25,10 @@ export function requireMachineArgument({ dir, machine, machineFile }: Cluster): 
 export function requireSameMachine(cluster: Cluster, { machine, machineFile }: ClusterMachine): void {
   if (machine === cluster.machine) return;
   const origin = machineFile === undefined ? '' : ` of ${machineFile}`;
-  const machineFlag = isBuiltInName(cluster.machine) ? '' : ' --machine FILE';
+  const command = isBuiltInName(cluster.machine) ? 'raft cluster up' : 'raft cluster up --machine FILE';
   throw new WrongMachineError(
     `The cluster in ${cluster.dir} runs the state machine "${cluster.machine}", not "${machine}"${origin}.`,
-    [`Continue with it: raft cluster up${machineFlag}`, 'Or create another one: add --base-port 0 --dir DIR'],
+    [`Continue with it: ${command}`, 'Or create another one: add --base-port 0 --dir DIR'],
   );
 }
 
