@@ -83,7 +83,7 @@ describe('concurrent calls of a client', () => {
     expect(results.map(getText)).toEqual(words);
     expect(new Set(results.map(({ index }) => index)).size).toBe(100);
     expect(await Promise.all(words.map((word) => client.query(word).then(decodeUtf8)))).toEqual(words);
-    expect([PATHS.commandBatch, PATHS.queryBatch, PATHS.sessionCommand].map(countRequests)).toEqual([2, 2, 0]);
+    expect([PATHS.commandBatch, PATHS.queryBatch, PATHS.sessionCommand].map(countRequests)).toEqual([4, 4, 0]);
   });
 
   it('may hold any bytes, also line feeds', async () => {

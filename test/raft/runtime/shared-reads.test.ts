@@ -16,14 +16,14 @@ async function startLeader() {
       (error: unknown) => toRaftError(error).code,
     );
   const followers = cluster.nodes.filter((node) => node !== leader);
-  return { cluster, followers, read, countReadsInCore: () => server.stats().queues.reads };
+  return { cluster, followers, read, countWaitingReads: () => server.stats().queues.reads };
 }
 
 describe('linearizable reads on the leader', () => {
   it('share a confirmation only until the core has taken their group', async () => {
-    const { cluster, followers, read, countReadsInCore } = await startLeader();
+    const { cluster, followers, read, countWaitingReads } = await startLeader();
     const early = Promise.all([read(), read()]);
-    await cluster.clock.run(cluster.clock.nowMs() + 1_000, () => countReadsInCore() > 0);
+    await cluster.clock.run(cluster.clock.nowMs() + 1_000, () => countWaitingReads() === 2);
     const late = read();
     // The followers confirm the early reads, and fail before they hear of the late one.
     expect(await outcomeOf(cluster, early)).toEqual(['done', 'done']);
