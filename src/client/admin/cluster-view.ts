@@ -59,9 +59,9 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
   for (;;) {
     const reports = await fetchAllReports(targetCluster);
     const rejection = findClientRejection(reports);
-    const view = {
+    const view: ClusterView = {
       ...buildClusterView(reports.map(toStatusResponse), targetCluster.localCluster?.nodes ?? []),
-      refusal: rejection?.error,
+      rejectionError: rejection?.error,
       credentials: targetCluster.credentials,
     };
     const isFinal = view.leader !== undefined || rejection?.isFinal === true;
