@@ -41,7 +41,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 interface CommandGuess {
   /** The name of a command or of a topic. */
   readonly name: string;
-  /** How many of the typed words `name` replaces. */
+  /** How many of the typed words `name` replaces. Infinity drops all arguments from the suggestion. */
   readonly replacedWordCount: number;
 }
 
@@ -114,7 +114,7 @@ function guessBySpelling(words: readonly string[], commands: readonly string[]):
 
 /** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */
 function findSimilarFlag(typed: string, flags: readonly string[]): string | undefined {
-  // Prefer a flag that has `typed` as one of its hyphenated words, or the reverse.
+  // Prefer a match of a whole word: `dir` suggests `data-dir`, and `data-dir` suggests `dir`.
   const wordMatch = flags.find((name) => name.split('-').includes(typed) || typed.split('-').includes(name));
   return wordMatch ?? findSimilarName(typed, flags);
 }

@@ -1,4 +1,4 @@
-// Parsers for the ids and addresses of nodes, as flags and as options of `startNode`. They throw `usage`.
+// Parses the node ids and addresses in flags and in the options of `startNode`. Invalid input throws a `usage` error.
 
 import { createInvalidValueError, createUsageError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';

@@ -5,12 +5,12 @@ import { type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 
-/** Loading undici takes as long as it saves in a few hundred requests, so a short-lived client does without it. */
+/** undici needs a few hundred requests to make up for its load time, so a short-lived client never loads it. */
 const REQUESTS_BEFORE_UNDICI = 200;
 
 /**
- * Posts a client's commands and queries: at first with `node:http`, and once the client has proved busy with undici,
- * which takes half the CPU time (docs/decisions/0007-node-http-client.md).
+ * Posts a client's commands and queries. It starts with `node:http`. After many requests it switches to undici, which
+ * takes half the CPU time (docs/decisions/0007-node-http-client.md).
  */
 export class BusyConnections {
   readonly #agents: HttpAgents;
@@ -46,7 +46,7 @@ export class BusyConnections {
       signal,
     });
     if (exchange.type === 'answered' || exchange.sent || exchange.cause !== 'connection') return exchange;
-    // Only `node:http` tells why a connection fails, such as for an expired certificate.
+    // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.
     const remainingMs = Math.max(1, deadlineMs - performance.now());
     return await postToServer(this.#agents, server, { ...request, timeoutMs: remainingMs }, { signal });
   }
@@ -58,14 +58,14 @@ export class BusyConnections {
 
   async #loadUndici(): Promise<void> {
     // The file may be gone after an upgrade of the package. `node:http` still works then.
-    const pools = await import('../net/http/open-pool.ts').catch(() => undefined);
-    this.#openPool = pools && ((server) => pools.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials));
+    const poolModule = await import('../net/http/open-pool.ts').catch(() => undefined);
+    this.#openPool = poolModule && ((server) => poolModule.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials));
   }
 
   #findPool(server: string): Pool | undefined {
     const existing = this.#pools.get(server);
     if (existing !== undefined || this.#openPool === undefined) return existing;
-    // undici takes no path in a base URL, and `node:http` reports an address that is invalid or needs a certificate.
+    // Use `node:http` if the URL has a path (undici takes none), is invalid, or needs a certificate that is missing.
     if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
       return undefined;
     const pool = this.#openPool(server);

@@ -27,7 +27,7 @@ interface PendingCall {
   readonly resolve: (result: ExchangeResult | Promise<ExchangeResult>) => void;
 }
 
-/** Fewer than a node accepts, so that it can work on one batch while the client handles the response to another. */
+/** Below a node's limit, so that the node can work on one batch while the client handles the response to another. */
 const BATCH_CALLS_MAX = 32;
 
 /** Well below one socket read: a node's HTTP fast path serves a request only if it arrives in a single read. */
@@ -36,13 +36,13 @@ const BATCH_BYTES_MAX = 32 * 1024;
 /** The statuses with which a proxy or an older node refuses the batch endpoint. No call of the batch has run. */
 const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
 
-/** After a refusal, calls to that server are sent alone for this long. It may then have been upgraded. */
+/** After a server refuses a batch, its calls go alone for this long. The server may have been upgraded by then. */
 const REFUSAL_PAUSE_MS = 60_000;
 
 export class CallBatcher {
   readonly #post: PostToServer;
   readonly #clock: Clock;
-  /** The calls of this event loop turn, grouped by server and session, because a batch has only one of each. */
+  /** The calls of this event loop turn, grouped by server and session, because a batch cannot mix either. */
   #queues = new Map<string, PendingCall[]>();
   #requestsInFlight = 0;
   #refusal = { server: '', untilMs: Number.NEGATIVE_INFINITY };
@@ -91,7 +91,7 @@ export class CallBatcher {
     }
   }
 
-  /** Counts the leading calls that may share a request. A cancelled call goes alone, which reports it as not sent. */
+  /** Counts the leading calls that may share a request. A cancelled call goes alone, so that it fails as not sent. */
   #countBatchableCalls(queue: readonly PendingCall[]): number {
     const refusingServer = this.#clock.nowMs() < this.#refusal.untilMs ? this.#refusal.server : undefined;
     let bytes = 0;
@@ -103,7 +103,7 @@ export class CallBatcher {
     return firstExcluded === -1 ? queue.length : firstExcluded;
   }
 
-  /** The session headers are those of the `last` command, because it has acknowledged the most. */
+  /** Takes the batch's last call for the session headers, because that call acknowledges the most responses. */
   async #sendBatch(batch: readonly PendingCall[], { server, place }: Call): Promise<void> {
     const startedAtMs = this.#clock.nowMs();
     const timeoutMs = Math.max(...batch.map(({ call }) => call.timeoutMs));
@@ -168,6 +168,6 @@ function splitBatchResult(exchange: ExchangeResult, count: number): readonly (Ex
 function toExchangeResult({ status, index, term, body }: BatchOutcome): ExchangeResult | undefined {
   if (status === SEND_ALONE_STATUS) return undefined;
   const headers = index === 0 ? {} : { [HEADERS.index]: String(index), [HEADERS.term]: String(term) };
-  // A copy, because callers may keep the response, or use its whole buffer.
+  // Copy `body`, which is a view of the whole batch response: callers may keep it, or read its `buffer`.
   return { type: 'answered', status, headers, body: new Uint8Array(body) };
 }

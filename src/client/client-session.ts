@@ -36,7 +36,7 @@ export class ClientSession {
   readonly #waiters = new Set<() => void>();
   #nextSequence = 1;
 
-  /** `openedAtIndex` is the highest applied index that a node has reported. All commands of the session follow it. */
+  /** `openedAtIndex` is the highest applied index that a node has reported. The session's commands get higher ones. */
   constructor(openedAtIndex: number) {
     this.#openedAtIndex = openedAtIndex;
   }
@@ -117,7 +117,7 @@ function createTooManyCommandsError(): RaftError {
   });
 }
 
-/** Tracks the attempts to send a command or batch. They share sequence numbers, so it is applied at most once. */
+/** Tracks the attempts to send a command or batch. All use the same sequence numbers, so at most one applies. */
 export class CommandAttempts {
   readonly #firstAttemptTimeoutMs: number;
   #session: ClientSession | undefined;
@@ -162,7 +162,7 @@ export class CommandAttempts {
       case 'done':
       case 'again':
         return outcome;
-      // The outcome is unknown: this attempt may have been applied, or may be applied later.
+      // `doubtful`: this attempt may have been applied, or may be applied later.
       case 'doubtful':
         this.#uncertainAttemptError ??= outcome.error;
         return { type: 'again', error: outcome.error };

@@ -24,7 +24,7 @@ export interface ClientOptions {
   readonly servers: string | URL | readonly (string | URL)[];
   /** The client certificate and the trusted authorities, for nodes that use TLS. */
   readonly credentials?: Credentials | undefined;
-  /** The id of the only cluster whose nodes the client may use. Default: that of the first node that responds. */
+  /** The client uses only nodes with this cluster id. Default: the cluster id of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Time limit of each call, in milliseconds. Default: `CLIENT_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
@@ -62,7 +62,7 @@ export interface Leader {
   readonly term: number;
 }
 
-/** A client for a cluster. It finds the leader, and retries on another server when that is safe. Concurrent calls share requests. */
+/** A cluster client. It finds the leader, batches concurrent calls, and retries on another server if that is safe. */
 export interface RaftClient extends Coordination {
   /** Reads a key of the key-value store; undefined if it does not exist. Errors: `usage`, and those of `query`. */
   get(key: string, options?: ReadOptions): Promise<string | undefined>;

@@ -81,7 +81,7 @@ import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
-/** Calls share a survey if their timeouts round to the same multiple of this. */
+/** Concurrent calls share a survey if their timeouts round to the same multiple of this step. */
 const SURVEY_TIMEOUT_STEP_MS = 20;
 
 /** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
@@ -128,20 +128,20 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
   readonly #commandAttemptTimeoutMs: number;
-  /** These pools close idle connections before the server does, or a command sent just then could be lost. */
+  /** These pools close idle connections before the server does. A command sent as the server closes could be lost. */
   readonly #agents: HttpAgents;
   /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
   readonly #longPollAgents: HttpAgents;
-  readonly #busyConnections: BusyConnections;
+  readonly #adaptiveConnections: BusyConnections;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
+  /** The surveys in progress, by rounded timeout. */
   readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
   #session: ClientSession | undefined;
-  /** The state machine that the last survey has found. */
   #machineName: string | undefined;
   /**
-   * The highest applied index in the last survey, at which a new session opens. Cleared when the session expires,
-   * because the next session must open after that expiry.
+   * The highest applied index in the last survey. A new session sends it as `openedAt`. The cluster rejects a session
+   * that opened before an eviction, so this index is cleared, and fetched again, when the session is discarded.
    */
   #highestAppliedIndex: number | undefined;
   /** The server that last completed a command, admin request or linearizable read. It gets the next such request. */
@@ -161,7 +161,7 @@ class HttpClient extends Coordinator implements RaftClient {
       options.credentials,
       this.#agents.expectedCluster,
     );
-    this.#busyConnections = new BusyConnections(this.#agents, options.credentials);
+    this.#adaptiveConnections = new BusyConnections(this.#agents, options.credentials);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
     const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
     this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
@@ -253,7 +253,7 @@ class HttpClient extends Coordinator implements RaftClient {
   async leader(options: CallOptions = {}): Promise<Leader> {
     const deadline = this.#createDeadline(options);
     return retryUntilDone('leader', deadline, async () => {
-      // A survey that began before this call could name a former leader.
+      // Do not join a survey in progress (`false`): it began before this call, and could name a former leader.
       const reports = requireClientAccepted(await this.#surveyCluster(deadline, false));
       const report = findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
       if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
@@ -272,7 +272,7 @@ class HttpClient extends Coordinator implements RaftClient {
       optionsWithTimeout,
       parseIndexResponse,
     );
-    // Remember the new members now: the removed nodes may stop before a survey learns the new ones from them.
+    // Remember the new members now. The removed nodes may stop before the next survey can ask them for the members.
     const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
     this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
     return result;
@@ -304,7 +304,7 @@ class HttpClient extends Coordinator implements RaftClient {
     super.close();
     this.#agents.destroy();
     this.#longPollAgents.destroy();
-    this.#busyConnections.destroy();
+    this.#adaptiveConnections.destroy();
   }
 
   [Symbol.dispose](): void {
@@ -405,7 +405,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return { server, exchange };
   }
 
-  /** Throws unless the unnamed machine is the key-value store. It probes with a query, which changes nothing. */
+  /** Throws unless the cluster's unnamed machine is the key-value store. Probes with a query, which changes nothing. */
   async #requireKvStore(options: CallOptions): Promise<void> {
     try {
       parseKvResponse(await this.query(encodeKvRequest({ op: 'get', key: 'key' }), options));
@@ -449,16 +449,16 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   /**
-   * Returns the status of every server, or nothing if the call is cancelled. Throws if a retry would not help. With
-   * `mayJoin`, it uses a survey that is under way, if that has about the timeout that this call needs.
+   * Returns the status of every server, or an empty list if the call is cancelled. Throws if a retry would not help.
+   * With `mayJoin`, the call shares a survey in progress that has a similar timeout.
    */
   async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    const timeoutClass = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
-    let result = mayJoin ? this.#runningSurveys.get(timeoutClass) : undefined;
+    const roundedTimeout = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
+    let result = mayJoin ? this.#runningSurveys.get(roundedTimeout) : undefined;
     if (result === undefined) {
-      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(timeoutClass));
-      this.#runningSurveys.set(timeoutClass, result);
+      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(roundedTimeout));
+      this.#runningSurveys.set(roundedTimeout, result);
     }
     const survey = await deadline.raceCancellation(result);
     if (survey === undefined) return [];
@@ -498,14 +498,14 @@ class HttpClient extends Coordinator implements RaftClient {
     return fetchServerReport(this.#agents, server, { timeoutMs, signal });
   }
 
-  /** Posts a request that is safe to repeat. It fails early if the leader hangs and is replaced. */
+  /** Posts a request that is safe to repeat. The request fails early if the leader hangs and is replaced. */
   #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
     return this.#leaderWatchdog.guard(server, (leaderReplaced) => {
-      const either = signal === undefined ? leaderReplaced : AbortSignal.any([signal, leaderReplaced]);
-      // The response to a series ends its connection, so a pool gains nothing.
+      const combinedSignal = signal === undefined ? leaderReplaced : AbortSignal.any([signal, leaderReplaced]);
+      // The server closes the connection after it responds to a series, so undici's faster pool would gain nothing.
       return request.path === PATHS.commands
-        ? postToServer(this.#agents, server, request, { signal: either })
-        : this.#busyConnections.post(server, request, either);
+        ? postToServer(this.#agents, server, request, { signal: combinedSignal })
+        : this.#adaptiveConnections.post(server, request, combinedSignal);
     });
   }
 
@@ -529,7 +529,7 @@ function requireStrings<Fields extends object>(fields: Fields): Fields {
   return fields;
 }
 
-/** Prefers a name to `UNNAMED_MACHINE`, which the other nodes of a cluster may report during an upgrade. */
+/** During an upgrade, some nodes may still report `UNNAMED_MACHINE`, so any other name takes precedence. */
 function findMachineName(reports: readonly ServerReport[]): string | undefined {
   const names = reports.flatMap((report) => (report.type === 'status' ? report.status.machine : []));
   return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];

@@ -29,7 +29,7 @@ export class Deadline {
       this.#bestResponseCounts = counts;
   }
 
-  /** The counts of the status poll that most nodes answered. The deadline may have cut the last poll short. */
+  /** The counts of the survey with the most answers. The deadline may have cut the last survey short. */
   get responseCounts(): ResponseCounts | undefined {
     return this.#bestResponseCounts;
   }

@@ -9,7 +9,6 @@ import type { LogPage } from '../raft/service.ts';
 import { openStream, type StreamResponse } from './http-stream.ts';
 import { createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 
-/** A page of committed entries, as received from a node. */
 export interface FetchedLog extends LogPage {
   /** The encoded entries, exactly as received. */
   readonly frames: Uint8Array;

@@ -45,7 +45,7 @@ export interface HttpForwarderOptions {
   /** Sent with each request, so that a node of another cluster rejects it. */
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
-  /** Sends a request in place of a real HTTP connection. The simulator sets it. */
+  /** Replaces the HTTP transport. The simulator sets it. */
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
@@ -221,7 +221,7 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
   };
 }
 
-/** Returns the leading commands that can share one request, in which line feeds separate the commands. */
+/** Returns the leading commands that can share one request. Its body has one command per line. */
 function takeSeriesCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
   const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
   const firstMultilinePosition = candidates.findIndex(({ command }) => !fitsOnOneLine(command));

@@ -6,7 +6,7 @@ import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../net/http/exchange.ts';
 import { describeTlsError } from '../net/http/tls-problem.ts';
 
-/** Sends one request with `node:http`. The CLI avoids undici, which loads more slowly than most commands run. */
+/** Sends one request with `node:http`. The CLI avoids undici, because loading it takes longer than most commands. */
 export function sendHttpRequest(
   agents: Pick<HttpAgents, 'findAgent' | 'expectedCluster'>,
   server: string,
@@ -84,8 +84,8 @@ function sendAndAwaitResponse(
     request.once('response', (response) => {
       const otherClusterId = expectedCluster?.findOtherClusterId(response.headers);
       if (otherClusterId === undefined) return readResponseBody(response, options.responseBytesMax, settle, fail);
+      // A node of another cluster rejects the request without executing it, so the request counts as not sent.
       sent = false;
-      // A node of another cluster rejects the request without executing it, so it counts as not sent.
       fail('cluster', `it belongs to the cluster ${otherClusterId}`);
     });
     request.end(body);

@@ -19,7 +19,7 @@ export class LeaderWatchdog {
   readonly #spareControllers: AbortController[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  /** `isReplaced` must not reject. */
+  /** `isReplaced` checks whether another node has replaced `server` as the leader. It must not reject. */
   constructor(isReplaced: (server: string) => Promise<boolean>) {
     this.#isReplaced = isReplaced;
   }

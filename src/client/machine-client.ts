@@ -42,7 +42,7 @@ export interface MachineClient<Commands, Queries> extends MachineCaller<Commands
   [Symbol.dispose](): void;
 }
 
-/** What carries the calls: a client of a cluster, or a node in this process. */
+/** Sends the encoded calls. It is either a client of a cluster or a node in this process. */
 export type CallTransport = Pick<RaftClient, 'command' | 'query'>;
 
 /**

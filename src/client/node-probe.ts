@@ -47,7 +47,7 @@ export class NodeProbe {
       const denial = parseDenial(getField(tryParseJsonBytes(exchange.body), 'error'));
       return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error, ...(denial && { denial }) };
     }
-    // Any other Raft error means that the node has not finished starting.
+    // Any other error in this program's format means that the node has not finished starting.
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
     const program = await identifyProgram((path) =>
       this.#httpGet(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),

@@ -1,5 +1,5 @@
-// Helpers for polling nodes without letting a slow one delay the rest: each key has at most one request in flight,
-// and its last response is used until a new one arrives.
+// Polls nodes without letting a slow node delay the rest. Each target, identified by a key, has at most one request in
+// flight. Callers see a target's last response until a new response arrives.
 
 import { sleep } from '../lib/sys/sleep.ts';
 
@@ -11,7 +11,7 @@ interface PollTarget<T> {
 }
 
 export interface PollRequest<T> {
-  /** Identifies the request from one poll to the next. */
+  /** Identifies the target, such as a node's URL, from one poll to the next. */
   readonly key: string;
   /** The value to use until the first response arrives. */
   readonly initial: T;
@@ -21,7 +21,7 @@ export interface PollRequest<T> {
 export interface PollOptions {
   /** The longest wait for responses. A slower request continues, and its response is stored once it arrives. */
   readonly waitMs: number;
-  /** A response that arrived at or after this time, by the monotonic clock, is not requested again. */
+  /** A target gets no new request if it has responded at or after this time (`performance.now()`). */
   readonly freshSinceMs: number;
 }
 

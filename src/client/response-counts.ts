@@ -1,4 +1,4 @@
-// This type is not in deadline.ts, because that file's declarations need undici's types, which applications lack.
+// Kept apart from deadline.ts, whose declarations import undici's types. Users of the library do not have those types.
 
 import type { RaftError } from '../lib/errors.ts';
 

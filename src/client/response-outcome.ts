@@ -26,7 +26,7 @@ const NO_EFFECT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'stopping',
 ]);
 
-/** The outcome of one attempt to send a command. The session makes a retry safe, even if the command was applied. */
+/** The outcome of one attempt to send a command. A retry in the same session is safe: it is applied at most once. */
 export type CommandOutcome<T> =
   | AttemptOutcome<T>
   /** This attempt may have been applied, or may be applied later. */
@@ -39,7 +39,7 @@ export function classifyCommandResult(server: string, exchange: ExchangeResult):
   return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
-/** Like `classifyCommandResult`, for `count` commands. `done` may hold an error and only the results before it. */
+/** Like `classifyCommandResult`, for `count` commands. A `done` value may be partial: some results, then a failure. */
 export function classifySeriesResult(
   server: string,
   exchange: ExchangeResult,
@@ -52,7 +52,7 @@ export function classifySeriesResult(
   const doubtfulOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
   if (failure === undefined) return results.length === count ? outcome : doubtfulOutcome;
   const errorOutcome = classifyCommandError(server, failure);
-  // Report a permanent failure with the results so far. If nothing succeeded, classify it as for a single command.
+  // A permanent failure (no `errorOutcome`) is `done`. Any other failure of the first command is classified as usual.
   if (errorOutcome === undefined || results.length === 0) return errorOutcome ?? outcome;
   // Some commands of the series succeeded. If the session then expired, do not retry: a new session would apply those
   // commands again. Otherwise, retry the series in the same session.
@@ -83,7 +83,7 @@ function classifyWriteResult<T>(
   return errorOutcome;
 }
 
-/** Classifies an error that a server returned for a command. Returns undefined if a retry would fail in the same way. */
+/** Classifies a server's error for a command. Returns undefined if a retry would fail in the same way. */
 export function classifyCommandError(server: string, error: RaftError): CommandOutcome<never> | undefined {
   if (NO_EFFECT_CODES.has(error.code)) return { type: 'again', error };
   switch (error.code) {
@@ -214,7 +214,6 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   };
 }
 
-/** Creates the error for when none of the addresses accepts connections. */
 export function createAllDownError(addressCount: number, cause: RaftError): RaftError {
   if (addressCount === 1) {
     return new RaftError('unreachable', cause.message, {

@@ -179,7 +179,7 @@ export function chooseWriteServer(reports: readonly ServerReport[]): string | un
   return (forwarder ?? reports.find((report) => report.type === 'no-status'))?.server;
 }
 
-/** Returns the highest applied index that any server reported, or 0. A new session opens at this index. */
+/** Returns the highest applied index that any server reported, or 0. A new session sends it as its `openedAt`. */
 export function getHighestAppliedIndex(reports: readonly ServerReport[]): number {
   return Math.max(0, ...collectStatuses(reports).map(({ lastApplied }) => lastApplied));
 }
@@ -217,8 +217,9 @@ export async function fetchServerReport(
   if (exchange.type === 'failed') {
     const error = createExchangeError(server, exchange);
     const { type } = classifyProbeFailure(server, exchange);
+    // The server did respond if TLS rejected a certificate (`forbidden`), or if it belongs to another cluster.
     if (type === 'forbidden' || exchange.cause === 'cluster') return { server, type: 'no-status', error };
-    // The server may be up: it accepted the connection (`silent`), did not speak HTTP (`stranger`), or timed out.
+    // A server may be up if it accepted the connection (`silent`), did not speak HTTP (`stranger`), or timed out.
     const isRefused = type !== 'silent' && type !== 'stranger' && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }
@@ -231,7 +232,7 @@ export async function fetchServerReport(
   };
 }
 
-/** Returns `value` as a node status, or undefined if it is the response of another program. */
+/** Returns undefined if `value` is the response of another program. */
 export function parseNodeStatus(value: unknown): NodeStatus | undefined {
   return isNodeStatus(value) ? value : undefined;
 }

@@ -94,8 +94,8 @@ class ResumableWatch {
   readonly #options: WatchOptions;
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
-  readonly #keyQueryParams: URLSearchParams;
-  /** The next index to report. Without the `from` option, it is undefined until the leader has sent its index. */
+  readonly #keyOrPrefixParams: URLSearchParams;
+  /** The next index to report. Without the `from` option, it is undefined until the leader sets the start index. */
   #nextIndex: number | undefined;
   /** The highest log index that any server has sent. */
   #highestSeenIndex = 0;
@@ -117,7 +117,7 @@ class ResumableWatch {
     this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
     this.#nextIndex = readNumber('from', options.from);
-    this.#keyQueryParams = buildWatchQuery(options, this.#nextIndex);
+    this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);
   }
 
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
@@ -130,7 +130,7 @@ class ResumableWatch {
     }
   }
 
-  /** Reads the member URLs from the server's status. Without a leader, it rejects a new watch and sends no URLs. */
+  /** Reads the member URLs from a server's status: a server without a leader rejects a watch before any heartbeat. */
   async #fetchMemberUrls(server: string): Promise<void> {
     const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
     this.#memberUrls = findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
@@ -144,7 +144,7 @@ class ResumableWatch {
     return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
 
-  /** Lists the servers to try: the configured ones, plus the other members once every configured server has failed. */
+  /** Lists the configured servers. Once all of them have failed, adds the other members. */
   #listCandidateServers(): readonly string[] {
     const { servers } = this.#client;
     return this.#failedPassCount === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
@@ -165,7 +165,7 @@ class ResumableWatch {
   }
 
   #openWatchStream(server: string): Promise<StreamResponse> {
-    const query = new URLSearchParams(this.#keyQueryParams);
+    const query = new URLSearchParams(this.#keyOrPrefixParams);
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
     // `together` lets the server send several changes with the same index (one transaction).
     if (this.#client.allowsBatches) query.set('together', 'true');
@@ -223,7 +223,7 @@ class ResumableWatch {
     return toConnectionFailure(server, new Error('it ended the watch'));
   }
 
-  /** Appends a change to `entryChanges`. Once the log entry is complete, empties that buffer and returns its changes. */
+  /** Appends a change to `entryChanges`. After the entry's last change, empties the buffer and returns its content. */
   #bufferUntilEntryEnds(server: string, change: WatchEvent, entryChanges: WatchEvent[]): readonly WatchEvent[] {
     // A server may repeat a change.
     if (this.#nextIndex !== undefined && change.index < this.#nextIndex) return [];
@@ -246,7 +246,7 @@ class ResumableWatch {
     this.#options.onNotice?.({ type: 'watching', server, from });
   }
 
-  /** Whether to switch servers. With no other server to try, the watch stays unless it has failed to start in time. */
+  /** Whether to leave a stale server. If it is the only server, the watch leaves only when its start has timed out. */
   #shouldLeaveStaleServer(staleMs: number): boolean {
     if (this.#client.servers.length > 1 || this.#memberUrls.length > 1) return staleMs >= WATCH_STALE_MS;
     return this.#phase === 'starting' && this.#getMsSinceProgress() >= this.#timeoutMs;

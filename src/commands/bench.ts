@@ -88,14 +88,14 @@ latency of a request includes its wait for a free connection. To measure a leade
     );
   }
 
-  /** Runs `work` with a bar for `shownProgress`. On a signal, reports how far the main benchmark got, and exits. */
+  /** Runs `work` with a progress bar. On a signal, reports how far the main benchmark got, and exits. */
   #runWithProgress<T>(
     label: string,
-    shownProgress: BenchmarkProgress,
+    barProgress: BenchmarkProgress,
     mainProgress: BenchmarkProgress,
     work: () => Promise<T>,
   ): Promise<T> {
-    return withPollingProgressBar(label, shownProgress, (bar) => {
+    return withPollingProgressBar(label, barProgress, (bar) => {
       this.exitOnSignal(() => {
         bar.clear();
         this.note(mainProgress.describeInterruption());

@@ -42,7 +42,6 @@ If all members are down, give their data directories, or copies of them: it says
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#inspectOffline(argv.map(String));
     const targetCluster = await findAnyCluster(flags);
-    // An overview is the state of all nodes at one time, and the problems found in it.
     const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), (text) =>
       this.rewriteSuggestedCommands(text),
     );

@@ -17,7 +17,7 @@ export function toBytes(bytesOrText: Uint8Array | string): Uint8Array {
   return typeof bytesOrText === 'string' ? encodeUtf8(bytesOrText) : bytesOrText;
 }
 
-/** ASCII text up to this length bypasses `TextEncoder`: V8 puts short arrays on its own heap, at far less cost. */
+/** ASCII text up to this length bypasses `TextEncoder`, because V8 allocates short arrays cheaply on its heap. */
 const SHORT_TEXT_LENGTH_MAX = 64;
 
 function tryEncodeAscii(text: string): Uint8Array | undefined {
@@ -112,7 +112,7 @@ export function startsWith(bytes: Uint8Array, prefix: Uint8Array, start = 0): bo
   return true;
 }
 
-/** Returns the larger of the sizes in UTF-8 and in memory, where V8 uses 2 bytes a character unless all are Latin-1. */
+/** Returns the UTF-8 size or, if larger, the size in memory. V8 uses 2 bytes per character unless all are Latin-1. */
 export function estimateTextBytes(text: string): number {
   const bytes = Buffer.byteLength(text);
   return bytes > text.length && NON_LATIN1_PATTERN.test(text) ? Math.max(bytes, 2 * text.length) : bytes;

@@ -4,7 +4,7 @@
  */
 export interface Denial {
   readonly cause: DenialCause;
-  /** For `client-expired` and `client-not-yet-valid`: when the certificate's validity ends or begins, in Unix milliseconds. */
+  /** For `client-expired` and `client-not-yet-valid`: the end or start of validity, in Unix milliseconds. */
   readonly limitMs?: number;
 }
 

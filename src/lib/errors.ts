@@ -138,7 +138,7 @@ export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Converts any thrown value to a `RaftError`. Any other value is wrapped in an `unexpected` error. */
+/** Returns a `RaftError` unchanged, and wraps any other thrown value in an `unexpected` error. */
 export function toRaftError(error: unknown): RaftError {
   if (error instanceof RaftError) return error;
   return new RaftError('unexpected', getErrorMessage(error), { cause: error });

@@ -13,10 +13,10 @@ export function hashBytes(hash: number, bytes: Uint8Array): number {
   return result >>> 0;
 }
 
-/** Text of at least this length is hashed with the native `crc32` instead, which is faster: 5 µs against 31 µs for 16 KiB. */
+/** From this length on, text is hashed with the native `crc32`, which takes 5 µs for 16 KiB instead of 31 µs. */
 const LONG_TEXT_LENGTH_MIN = 128;
 
-/** Mixes `text` into a 32-bit hash. Includes the length, so that hashing "ab" and then "c" differs from "a" and then "bc". */
+/** Mixes `text` into a 32-bit hash. Includes the length, so that the sequences "ab", "c" and "a", "bc" differ. */
 export function hashText(hash: number, text: string): number {
   let result = Math.imul(hash ^ text.length, FNV_PRIME);
   if (text.length >= LONG_TEXT_LENGTH_MIN) return crc32(text, result >>> 0);

@@ -54,7 +54,7 @@ export function suggestAddress(text: string): string {
 }
 
 /**
- * Throws `usage` for an IPv4 address that resolves to something other than it seems to say. Zero padding means octal:
+ * Throws `usage` for an IPv4 address that would resolve to an unexpected host. Zero padding means octal:
  * 010.0.0.1 is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Short loopback addresses such as 127.1 are
  * allowed, because people write them on purpose.
  */

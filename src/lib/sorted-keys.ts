@@ -8,7 +8,7 @@ const SMALL_CHUNK_KEYS_MAX = 512;
 const MEDIAN_SAMPLE_SIZE = 15;
 
 interface Chunk {
-  /** The inclusive lower bound of this chunk's keys; earlier chunks have only smaller keys. Ignored for the first chunk. */
+  /** Keys in this chunk are at least this; keys in earlier chunks are smaller. Ignored for the first chunk. */
   readonly lowerBound: string;
   /** The chunk's keys, not necessarily sorted. */
   readonly keys: string[];

@@ -10,7 +10,7 @@ export interface FrameBatch {
   readonly entryCount: number;
   /** The index and term of the last frame. */
   readonly lastPosition: Position;
-  /** Whether all checksums are valid. One wrong checksum is always detected; several are missed with a probability of 2^-32. */
+  /** Whether all checksums are valid. `BatchCrcChecker` explains the small chance of missing damage. */
   readonly isValid: boolean;
 }
 
@@ -34,10 +34,10 @@ interface WasmExports {
   readonly remainderBytes: { readonly value: number };
   /** The address of the area for input frames. */
   readonly framesAt: { readonly value: number };
-  /** In/out parameters of `check`: the entry before the first frame, and after the call the last entry checked. */
+  /** The caller sets `index` and `term` to the entry before the first frame. `check` sets them to its last frame. */
   readonly index: { value: bigint };
   readonly term: { value: bigint };
-  /** Checks the frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns where it stopped. */
+  /** Checks frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns their end. */
   readonly check: (start: number, startLimit: number, endLimit: number) => number;
 }
 
@@ -101,7 +101,7 @@ export class BatchCrcChecker {
     return length + TRAILING_PADDING_BYTES <= this.#frameArea.length ? this.#frameArea.subarray(0, length) : undefined;
   }
 
-  /** Checks frames up to the first one that is out of order; undefined if there are none. Leaves `bytes` unchanged. */
+  /** Stops before a frame that is out of order. Returns undefined if it checked no frame. Leaves `bytes` unchanged. */
   check({ bytes, startOffset, previousPosition }: FrameBatchRequest): FrameBatch | undefined {
     const length = Math.min(bytes.length - startOffset, this.#frameArea.length - TRAILING_PADDING_BYTES);
     const startLimit = length - FRAME_HEADER_BYTES + 1;

@@ -1,5 +1,5 @@
-import { crc32 as crc32OfLarge } from 'node:zlib';
-import smallCrc32 from 'crc-32';
+import { crc32 as nativeCrc32 } from 'node:zlib';
+import jsCrc32 from 'crc-32';
 import crc32cModule from 'crc-32/crc32c.js';
 
 /**
@@ -8,10 +8,10 @@ import crc32cModule from 'crc-32/crc32c.js';
  */
 const NATIVE_CRC_BYTES_MIN = 448;
 
-/** Computes the CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of `bytes` from `start` to `end` (exclusive). */
+/** Computes the CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of `bytes`. `end` is exclusive. */
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
-  return range.length < NATIVE_CRC_BYTES_MIN ? smallCrc32.buf(range) >>> 0 : crc32OfLarge(range);
+  return range.length < NATIVE_CRC_BYTES_MIN ? jsCrc32.buf(range) >>> 0 : nativeCrc32(range);
 }
 
 /** Computes the CRC-32C (Castagnoli) of `bytes`, continuing from the checksum of the preceding data. */

@@ -58,7 +58,7 @@ export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>)
   return kind === 'zero-tail' && !fatal;
 }
 
-/** Whether a valid frame has shown that the file is a log. Until then, bad bytes may mean that it is not a log. */
+/** `log` once the scan has found a valid frame. While it is `unknown`, bad bytes may mean the file is not a log. */
 export type FileIdentity = 'log' | 'unknown';
 
 /** What a scan knows about a damaged region. Offsets are from the start of the file. */
@@ -77,7 +77,7 @@ export interface DamageEvidence {
   readonly header: RawFrameHeader;
   readonly expected: ExpectedEntry;
   readonly fileIdentity: FileIdentity;
-  /** The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked for this. */
+  /** The frame's true SIZE if one flipped bit explains its bad checksum. Set only for the first damage in a file. */
   readonly sizeWithoutBitFlip: number | undefined;
   /** Whether a sector in this region was written but never reached the disk. */
   readonly hasLostSector: boolean;
@@ -139,7 +139,7 @@ function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): Dam
   };
 }
 
-/** Returns a suffix with the range of lost entries; empty for at most one, or for more than the region can hold. */
+/** Returns a message suffix that names the lost entries; empty unless there are several and they fit the region. */
 function describeLostEntries({ expected, nextIndex, offset, endOffset }: DamageEvidence): string {
   if (expected.index === undefined || nextIndex === undefined || nextIndex <= expected.index + 1n) return '';
   return nextIndex <= expected.index + countEntriesThatFit(offset, endOffset)
@@ -161,7 +161,7 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
     }
     return createGarbageVerdict(evidence);
   }
-  // A damaged frame still has two plausible values among TERM, INDEX and SIZE.
+  // The bytes count as a damaged frame only if at least two of TERM, INDEX and SIZE are plausible.
   if (countPlausibleFields(header, expected) < 2) return createGarbageVerdict(evidence);
   const declaredEnd = getDeclaredFrameEnd(evidence);
   if (declaredEnd === undefined) {
@@ -194,8 +194,8 @@ function createGarbageVerdict(evidence: DamageEvidence): DamageVerdict {
 }
 
 /**
- * Whether the file may be a log, even one without a valid frame because its first write was torn. If the first header
- * is zeroed or incomplete, the file counts as a log only if the caller supplied the expected index.
+ * Whether the file may be a log. A log has no valid frame if its first write was torn, so the first header decides.
+ * If that header is zeroed or incomplete, the file counts as a log only if the caller supplied the expected index.
  */
 function mayBeLog(evidence: DamageEvidence): boolean {
   if (evidence.fileIdentity === 'log' || evidence.nextIndex !== undefined) return true;

@@ -25,8 +25,8 @@ export type FrameCallback = (
 const UINT32_RANGE = 0x1_0000_0000;
 
 /**
- * A batch is a run of frames whose checksums are verified together. If a batch is shorter than this, the frames in this
- * many bytes are checked one by one: in a badly damaged file, a new batch after each problem costs more than it saves.
+ * A batch is a run of frames whose checksums are verified together. A shorter batch than this suggests a badly damaged
+ * file, in which batches cost more than they save. This many bytes from its start are then checked frame by frame.
  */
 const CRC_BATCH_BYTES_MIN = 64 * 1024;
 
@@ -190,7 +190,7 @@ export class FrameWalker {
     return indexHigh === this.#previousIndexHigh + 1 && indexLow === 0 && this.#previousIndexLow === UINT32_RANGE - 1;
   }
 
-  /** Reports a repeated index alone, because it explains a lower term. A gap and a lower term are both reported. */
+  /** Reports a lower term too, unless the index repeats, because an earlier index already explains a lower term. */
   #reportOrderViolation(offset: number, current: Position): void {
     const previous = this.#getPreviousPosition();
     if (this.#isIndexKnown && current.index <= previous.index) {

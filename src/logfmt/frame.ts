@@ -182,7 +182,7 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   return { entries, decodedBytes: bufferOffset, stopReason: 'complete' };
 }
 
-/** Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the end offset of the frame. */
+/** Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the frame's end offset. */
 function finishFrame(bytes: Uint8Array, bufferOffset: number, command: Uint8Array): number {
   assert(command.length >= 1, 'An entry has a command of at least one byte');
   assert(command.length <= FRAME_COMMAND_BYTES_MAX, 'The command of a frame is too long:', command.length);
@@ -205,7 +205,7 @@ export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
   return isCached && frameCache !== undefined ? frameCache.frames : cacheFrames([...entries], encodeFrames(entries));
 }
 
-/** Caches `frames`, which must be the encoding of `entries`, for the next call of `encodeFramesCached`. Returns `frames`. */
+/** Caches and returns `frames`, which must be the encoding of `entries`, for the next `encodeFramesCached`. */
 export function cacheFrames(entries: readonly Entry[], frames: Uint8Array): Uint8Array {
   frameCache = { entries, frames };
   return frames;

@@ -16,8 +16,8 @@ export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uin
 
 /**
  * Returns the node that reported this data directory as outdated, or undefined if none did. Returns `self.id` if the
- * reporter is unknown: the file is damaged, or an earlier release stored the mark as `selfPeerRecord`, the node's own
- * record in its `peers` file.
+ * reporter is unknown: either the file is damaged, or the mark is `selfPeerRecord`. Earlier releases marked a node as
+ * outdated by writing a record about the node itself into its `peers` file.
  */
 export function findOutdatedReporter(
   self: { readonly id: NodeId; readonly incarnation: string },

@@ -31,7 +31,7 @@ export function* readAhead<T>(steps: ReadSteps<T>): ReadSteps<T> {
   return step.value;
 }
 
-/** Serves read requests as if the file were memory-mapped: past the end of the file, the rest of the last page reads as zeros. */
+/** Serves read requests as if the file were memory-mapped: its last page is padded with zeros. */
 export function* padLikeMmap<T>(steps: ReadSteps<T>): ReadSteps<T> {
   let step = steps.next();
   while (step.done !== true) {

@@ -8,7 +8,6 @@ import { FRAME_BYTES_MIN, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './fram
 import { countPlausibleFields, isPlausibleSize, isPlausibleTerm, readFrameHeader } from './frame-header.ts';
 import type { FileWindow, ReadSteps } from './window.ts';
 
-/** The next valid frame after damage. */
 export interface NextFrame {
   readonly offset: number;
   readonly index: bigint;
@@ -22,16 +21,16 @@ export type DamageStart = Pick<
 /** The maximum index distance between the damaged frame and the next valid frame. */
 const INDEX_JUMP_MAX = 2 ** 24;
 
-/** SIZE is never 0, so at least this many bytes of a valid frame precede the file's trailing zeros. */
+/** A frame may end in zeros, but SIZE is never 0. So a frame starts at least this far before the trailing zeros. */
 const FRAME_NONZERO_BYTES_MIN = FRAME_FIELD_OFFSETS.size + 1;
 
 const UINT32_RANGE = 0x1_0000_0000;
 
 /**
- * Limits the work that damage can cause. Scanning an ordinarily damaged file reads about three times its length, and
- * computes failing checksums over about its length. A malicious file can have a plausible header every few bytes,
- * each with 2 MiB to read and check. Once the work exceeds a limit that is linear in the file length, the search
- * stops and the rest of the file is reported as one damaged region.
+ * Limits the work that damage can cause. With ordinary damage, a scan reads the file about three times, and failed
+ * checksums cover it about once. A malicious file can have a plausible header every few bytes, each with 2 MiB to read
+ * and check. Once the work exceeds a limit that is linear in the file length, the search stops and the rest of the
+ * file is reported as one damaged region.
  */
 export class WorkBudget {
   readonly #window: FileWindow;
@@ -86,6 +85,7 @@ export function* findNextFrame(
   const adjacent = yield* findFrameBySize(window, damage);
   if (adjacent !== undefined) return adjacent;
   let firstUnconfirmed: Candidate | undefined;
+  // If the damage is one flipped bit, the frame's true SIZE is known, and the search starts after the frame.
   const { sizeWithoutBitFlip } = damage;
   let offset = damage.offset + (sizeWithoutBitFlip === undefined ? 1 : FRAME_HEADER_BYTES + sizeWithoutBitFlip);
   while (offset + FRAME_NONZERO_BYTES_MIN <= damage.dataEnd && !budget.isExhausted) {
@@ -176,7 +176,7 @@ function* hasPlausibleSuccessor(window: FileWindow, candidate: Candidate, dataEn
   return countPlausibleFields(header, { index: candidate.index + 1n, termMin: candidate.term }) >= 2;
 }
 
-/** Whether the entries missing between two candidates fit there. If not, the earlier one is part of a command. */
+/** Whether the skipped indexes fit in the bytes between two candidates. If not, `earlier` is part of a command. */
 function canPrecede(earlier: Candidate, later: Candidate): boolean {
   const missingEntries = later.index - earlier.index - 1n;
   return (

@@ -21,7 +21,7 @@ import { FileWindow, type ReadSteps } from './window.ts';
 export interface ScanOptions {
   /** The length of the file in bytes. Bytes that are appended later are ignored. */
   readonly fileBytes: number;
-  /** Torn and zero tails are normal only in the last segment of a log. A single file counts as `last`. */
+  /** Only the last segment of a log may end in a torn tail or preallocated zeros. A single file counts as `last`. */
   readonly segmentPosition: 'last' | 'earlier';
   /** The expected index of the first entry, for example from the name of the segment. */
   readonly firstIndex?: bigint;
@@ -97,7 +97,7 @@ const CRC32_POLYNOMIAL = 0xedb88320;
 /** Disks write sectors of this size, or a multiple of it, atomically. */
 const SECTOR_BYTES = 512;
 
-/** To prove a lost write, a sector of zeros must cover this much of a frame: a command may end in a few zeros. */
+/** A zeroed sector proves a lost write only if it covers this much of a frame, since a command may end in zeros. */
 const SECTOR_OVERLAP_BYTES_MIN = 16;
 
 /** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
@@ -228,8 +228,8 @@ class LogScanner {
     const header = yield* readFrameHeader(this.#window, offset);
     const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
     const fileIdentity = this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
-    // Test only the first damage for a flipped bit: it alone decides what a node truncates, and testing each would
-    // make the scan quadratic.
+    // Test only the first damaged frame for a flipped bit. That frame alone decides what a node truncates, and
+    // testing every one would make the scan quadratic.
     const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
     const sizeWithoutBitFlip = isFirstDamage ? yield* findSizeIfBitFlipped(this.#window, offset, header) : undefined;
     const damageStart = { offset, header, expected, dataEnd, fileIdentity, sizeWithoutBitFlip } as const;
@@ -249,7 +249,7 @@ class LogScanner {
     };
   }
 
-  /** Avoids also reporting a gap for the entries that the damaged bytes may have held. */
+  /** Moves the expected index past the entries that the damaged bytes may have held, so that no gap is reported. */
   #skipLostIndexes(evidence: DamageEvidence): void {
     const { nextIndex, expected } = evidence;
     if (nextIndex === undefined) return;
@@ -267,7 +267,7 @@ class LogScanner {
       firstIndex: expected.index,
       entryCountBefore: this.#walker.entryCount,
       lastKept: this.#walker.last,
-      // After a bit flip, zeros do not prove a torn write: they may be part of the command.
+      // If one flipped bit explains the damage, the frame may be complete: any zeros may be part of its command.
       maybeAcknowledged: evidence.sizeWithoutBitFlip !== undefined,
     };
     const declaredEnd = getDeclaredFrameEnd(evidence);

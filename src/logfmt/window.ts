@@ -69,9 +69,9 @@ export class FileWindow {
   /**
    * Ensures that the chunk contains `length` bytes from `position`. Returns false if the file is too short.
    *
-   * A read fetches `readAheadBytes` extra, but only one header extra if `length` exceeds a chunk: the next frame may
-   * be just as long, and would then be read twice. Callers pass a `length` of at most a frame and a header, so a
-   * damaged size field cannot cause a huge request.
+   * It also reads `readAheadBytes` ahead. If `length` exceeds a chunk, it reads only one header ahead: the next frame
+   * may be too long for the read-ahead as well, so its start would be read twice. Callers limit `length` to a frame and
+   * a header, so a damaged size field cannot cause a huge request.
    */
   *load(position: number, length: number, readAheadBytes: number = this.chunkBytes): ReadSteps<boolean> {
     if (length === 0 || this.contains(position, length)) return true;

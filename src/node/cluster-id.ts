@@ -8,7 +8,7 @@ const DERIVED_ID_HEX_DIGITS = 32;
 /** Visible ASCII without spaces, because the id is sent in an HTTP header. */
 const CLUSTER_ID_PATTERN = /^[\x21-\x7e]{1,128}$/;
 
-/** Returns `text` if it is a valid cluster id. Throws a `RaftError` (`usage`) otherwise. */
+/** Returns `text` if it is a valid cluster id. Throws `usage` otherwise. */
 export function checkClusterId(text: string): string {
   if (CLUSTER_ID_PATTERN.test(text)) return text;
   throw new RaftError('usage', `${JSON.stringify(text)} is not a valid cluster id.`, {

@@ -73,6 +73,7 @@ export function createServer(options: CreateServerOptions): Server {
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
         await throwIfDataOfDefinedMachine(directory);
+        // Passing `findCluster` marks the node as joining an existing cluster.
         const findCluster = members === undefined && clusterId !== undefined ? async () => clusterId : undefined;
         const directoryOptions = { disk, directory, id, name, clusterId, lock, findCluster };
         return await openDataDirectory({ ...directoryOptions, blankDirectory: 'initialize' }, members);
@@ -101,7 +102,6 @@ async function throwIfDataOfDefinedMachine(directory: string): Promise<void> {
   ]);
 }
 
-/** Creates a server with the system clock, this process's resource usage and a random seed. */
 export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
   return new Server({
     stateBytesMax: defaultStateBytesMax,

@@ -71,7 +71,7 @@ export async function openDataDirectory(
   const isNew = await isUninitialized(disk);
   const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
-  // Derive the cluster id from the members only for a new directory: a recovery gives the cluster a different id.
+  // Derive the cluster id only for a new directory. After a recovery, the stored id differs from the derived one.
   const clusterId = isJoining
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
@@ -105,8 +105,8 @@ export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | 
 }
 
 /**
- * Throws `configuration` if `machine` did not write the log. This is detectable only if the writer or `machine` is a
- * defined machine. Call it if no saved settings name the machine. A snapshot is checked separately, when it is loaded.
+ * Throws `configuration` if `machine` did not write the log. Only a `defineMachine` machine names itself in the log,
+ * so two other machines cannot be told apart. Needed only without saved settings. A snapshot is checked when it loads.
  */
 export async function requireLogMatchesMachine({ store, recovered }: OpenedStore, machine: string): Promise<void> {
   if (recovered.snapshot !== undefined || recovered.lastIndex === 0) return;

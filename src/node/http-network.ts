@@ -37,7 +37,7 @@ import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 /** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
 
-/** Timeout for fetching a peer's status. It is shorter than the timeout of the client that asked for that status. */
+/** Timeout for fetching a peer's status on behalf of a client. It is shorter than that client's own timeout. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
@@ -130,9 +130,9 @@ export class HttpNetwork implements Network {
       findMemberUrl: (id) => this.#getUrlIfAllowed(transport.findMemberUrl(id)),
     });
     this.#forwarder = forwarder;
-    // A `parcel` is a message from a peer, together with the peer's handshake header.
+    // A `parcel` is a message from a peer, together with the peer's hello header.
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
-    // Rejects peers that run the first release (data format 1), which cannot work with this one.
+    // Rejects peers that run the first release (data format 1), which is incompatible with this release.
     const format1PeerGuard = createFormat1PeerGuard(
       self,
       (id) => transport.findMemberUrl(id),
@@ -202,7 +202,7 @@ export class HttpNetwork implements Network {
 
   /**
    * Checks that a future member runs a compatible state machine, and returns `peer` with that machine's command names.
-   * Skips this if this node's machine is built-in or unnamed: the nodes then compare machines in their hello headers.
+   * A built-in or unnamed machine needs no check here: the nodes then compare machines in their hello headers.
    */
   async #checkPeerMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
     const { machine, tls } = this.#options;

@@ -26,8 +26,8 @@ export interface HttpTransportOptions {
 
 /**
  * Starts an HTTP server for `server` (HTTPTransport in peterbourgon/raft), and resolves with its base URL. Call it
- * before `start`. The HTTP server serves the node id immediately, and everything else after `start`. Errors:
- * `address-in-use`, `cannot-create`.
+ * before `server.start()`. Until that call, the HTTP server serves only the node id. Errors: `address-in-use`,
+ * `cannot-create`.
  *
  * @example
  * ```ts
@@ -41,7 +41,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
     ...options,
     port: readNumber('port', options.port, 65_535) ?? 0,
     logger: options.logger ?? { info: () => {}, warn: () => {} },
-    // `machine` is the name that peers compare to check that they run the same state machine. A custom one has none.
+    // Peers compare this name to check that they run the same state machine. The machine of a `Server` is unnamed.
     machine: null,
     version: VERSION,
   });

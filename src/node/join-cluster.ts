@@ -15,7 +15,7 @@ import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 const RETRY_DELAY_MS = 500;
 
 /**
- * How often to retry while the leader reports another running node with this id. That node may just have stopped,
+ * How many times to retry while the leader reports another running node with this id. That node may just have stopped,
  * which the leader notices only after a while.
  */
 const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
@@ -178,16 +178,15 @@ class ClusterJoiner {
     if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
     logger.info(`asking ${url} to make this node a ${this.#wantedSuffrage}`);
-    // `false`: the change is not forced.
-    const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, false));
+    const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, /* isForced */ false));
     logger.info(`this node is now a ${this.#wantedSuffrage} (configuration ${index})`);
     return 'done';
   }
 
   /**
-   * Throws if the member with this node's id has a different data directory (incarnation). Either this node's data,
-   * with its votes, is lost, or the member runs elsewhere and the leader still hears from it (`isHeard`). Only the
-   * operator can decide what to do, because the disk may just not be mounted.
+   * Throws if the member with this node's id has a different data directory (incarnation). If the leader still hears
+   * from that member (`isHeard`), it runs elsewhere. Otherwise this node has lost its data and its votes. Only the
+   * operator can decide what to do then, because the disk may just not be mounted.
    */
   #requireSameDataDirectory({ id, url, incarnation, isHeard }: MemberStatus): void {
     const { dataDir } = this.#context;
@@ -224,7 +223,7 @@ class ClusterJoiner {
     return `raft node rejoin --data-dir ${quoteShellArg(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
   }
 
-  /** Throws if a `left-out` node has no record of being a member: only a former member learns of removal from peers. */
+  /** Reports a `left-out` result as an error, unless the node knows that it was a member: its peers then notify it. */
   throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
     if (this.#wasSeenAsMember) {
@@ -241,7 +240,7 @@ class ClusterJoiner {
   }
 
   /**
-   * Whether this node is missing from the configuration because it may have been removed. After an attempt with an
+   * Whether a removal may explain why this node is missing from the configuration. After an attempt with an
    * unknown outcome, a changed configuration index may mean that the node was added and then removed.
    */
   #mayHaveBeenRemoved(): boolean {

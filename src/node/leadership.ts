@@ -2,13 +2,13 @@ import { getErrorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 
-/** The delay before a failed task is retried. Only the leader runs it, so no other node would take over. */
+/** The delay before a failed task is retried. The leader must retry, because no other node runs the task. */
 const RETRY_DELAY_MS = 1_000;
 
 /** How long a stopping node waits for its tasks to return after it has aborted them. */
 const STOP_WAIT_MS = 5_000;
 
-/** `term` grows with each leadership, so another system can use it as a fencing token. */
+/** Runs while a node leads. Each new leader has a higher `term`, so other systems can use it as a fencing token. */
 export type LeaderTask = (signal: AbortSignal, leadership: { readonly term: number }) => unknown;
 
 interface LeadershipPeriod {
@@ -37,7 +37,7 @@ export class Leadership {
     this.#runs.set(registration, this.#period ? this.#run(task, this.#period, undefined) : Promise.resolve());
   }
 
-  /** Records the term in which this node leads, or undefined if it does not. */
+  /** Aborts the running tasks, and starts them again for `term`. Undefined means that this node does not lead. */
   setTerm(term: number | undefined): void {
     const previous = this.#period;
     const period = term === undefined || this.#isClosed ? undefined : { term, controller: new AbortController() };

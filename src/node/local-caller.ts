@@ -16,7 +16,7 @@ export class LocalCaller implements CallTransport {
   readonly #getServer: () => Server;
   #session: ClientSession | undefined;
   #pendingCount = 0;
-  /** Set once `drain` has begun to refuse new calls. Aborted when the last pending call finishes, to wake `drain`. */
+  /** Set by `drain`; new calls are then refused. Aborted when the last pending call finishes, to wake `drain`. */
   #drainController: AbortController | undefined;
   #isClosed = false;
 
@@ -94,7 +94,7 @@ export class LocalCaller implements CallTransport {
     let session = attempts.session ?? this.#session;
     if (session === undefined) {
       try {
-        // Open the session at a read index. At this node's applied index, which may lag, it could count as expired.
+        // Use a read index: this node's applied index may lag, and a session opened at an old index may be expired.
         const index = await server.readIndex(toRequestOptions(deadline, deadline.getRemainingMs()));
         this.#session ??= new ClientSession(index);
         session = this.#session;
@@ -102,7 +102,7 @@ export class LocalCaller implements CallTransport {
         return classifyReadError(toRaftError(error));
       }
     }
-    const place = (await attempts.reserveSequences(session, deadline, 1)).getPlace();
+    const place = (await attempts.reserveSequences(session, deadline, /* count */ 1)).getPlace();
     const options = { ...toRequestOptions(deadline, attempts.startAttempt(deadline)), place };
     try {
       return { type: 'done', value: await server.command(command, options) };

@@ -66,7 +66,7 @@ export class LocalHub {
   #createForwarder(): Forwarder {
     return {
       commands: async (leader, commands, signal) => {
-        // A forwarder may handle only a prefix of the commands. `place` is a session id and a sequence number.
+        // Forward only the first command; the caller resends the rest. `place` is a session id and a sequence number.
         const { command, place, caller } = requirePresent(commands[0], 'first command');
         const options = { signal, place, caller, forwarded: true };
         return { results: [await this.#requireServer(leader).command(command, options)] };

@@ -69,7 +69,7 @@ export function resolveNodeSettings(
     insecure,
     ...resolveTiming(flags, savedSettings, format),
   };
-  // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
+  // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
   if (join !== undefined)
     return {
@@ -106,7 +106,6 @@ export function requireSavedMachine(machine: string, saved: StartupSettings | un
   );
 }
 
-/** Throws `usage` for an `http:` URL. Call it if a certificate is given. */
 function rejectPlaintextUrls(urls: readonly string[], format = formatFlag): void {
   const plaintextUrl = urls.find((url) => url.startsWith('http:'));
   if (plaintextUrl === undefined) return;

@@ -29,7 +29,7 @@ import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './start
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
-  /** Creates the state machine; the inherited `machine` is only its name. Not needed for a built-in machine. */
+  /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
   readonly createMachine?: MachineType['create'] | undefined;
   /** The cluster id. If undefined, a new data directory derives it from `peers`. */
   readonly clusterId: string | undefined;
@@ -171,8 +171,8 @@ async function joinOrThrowStopReason(
 }
 
 /**
- * Joins the cluster, unless the node started with a log that names members. This keeps a removed node from rejoining
- * by itself. The exception is a node that is still a learner, which may have to request its promotion again.
+ * Joins the cluster, unless the node started with a log that has a configuration. This keeps a removed node from
+ * rejoining by itself. A learner joins anyway, because it may have to request its promotion again.
  */
 async function joinUnlessMember(
   server: Server,
@@ -271,9 +271,9 @@ function readFileOrEmpty(file: string): string {
 }
 
 /**
- * Starts a timer that transfers leadership shortly before this node's certificate expires: its peers would keep their
- * connections, but no client could open a new one. Transfers only once per certificate, because the peers'
- * certificates may be expiring too.
+ * Transfers leadership shortly before this node's certificate expires. Otherwise the node would keep leading over its
+ * open peer connections, while no client could connect to it. Transfers only once per certificate: the peers'
+ * certificates may be expiring too, and leadership would then move in circles.
  */
 function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validity | undefined, logger: Logger): void {
   let handledExpiryAtMs: number | undefined;

@@ -69,21 +69,21 @@ export function startNode(
   options: StartNodeOptions & { readonly machine?: StateMachine | (() => StateMachine) | undefined },
 ): Promise<RaftNode>;
 export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<RaftNode> {
-  const type = toMachineType(options?.machine);
-  const settings = await resolveStartOptions(options ?? {}, type.name);
+  const machineType = toMachineType(options?.machine);
+  const settings = await resolveStartOptions(options ?? {}, machineType.name);
   const logger = createSafeLogger(options.logger ?? STDERR_LOGGER);
   const leadership = new Leadership(logger);
   const nodeOptions: NodeOptions = {
     ...settings,
     logger,
-    createMachine: type.create,
+    createMachine: machineType.create,
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
   const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options);
   const url = settings.advertise ?? getCurrent().url;
   const caller = new LocalCaller(() => getCurrent().server);
   const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
-  let isStopObserved = false;
+  let wasStoppedRead = false;
   let drained: Promise<void> | undefined;
   const drain = () => (drained ??= leadership.close().then(() => caller.drain()));
   const stopped = ended.then(async (reason) => {
@@ -91,7 +91,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     caller.close();
     await drain();
     if (reason?.code === 'removed') logger.warn(`${reason.message} It has stopped.`);
-    else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger, isStopObserved)))(reason);
+    else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger, wasStoppedRead)))(reason);
     return reason;
   });
   const stop = async () => {
@@ -100,7 +100,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     await stopped;
   };
   return {
-    ...(type.definition && createMachineCaller(type.definition, caller)),
+    ...(machineType.definition && createMachineCaller(machineType.definition, caller)),
     id: settings.id,
     url,
     get isLeader() {
@@ -108,7 +108,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     },
     client,
     get stopped() {
-      isStopObserved = true;
+      wasStoppedRead = true;
       return stopped;
     },
     status: () => getCurrent().server.status(),
@@ -150,12 +150,12 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
 
 const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };
 
-/** Exits so that the process does not run on without its node, unless the caller has read `stopped` (`isObserved`). */
-function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, isObserved: boolean): void {
+/** Logs the failure. Exits the process, so that it does not outlive its node, unless the caller has read `stopped`. */
+function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, wasStoppedRead: boolean): void {
   logger.warn([`The node has stopped. ${message}`, ...suggestions].join('\n  '));
   process.exitCode = getExitCode(code);
   // Delay the exit, because `process.emitWarning` prints on the next tick.
-  if (!isObserved) setImmediate(() => process.exit());
+  if (!wasStoppedRead) setImmediate(() => process.exit());
 }
 
 function toMachineType(machine: unknown): MachineType {

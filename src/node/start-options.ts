@@ -66,8 +66,8 @@ export interface StartNodeOptions {
   /** Default: warnings go to standard error. */
   readonly logger?: Logger | undefined;
   /**
-   * Called if the node stops by itself with an error. Default: logs it, sets `process.exitCode`, and exits
-   * unless the program reads `stopped`.
+   * Called if the node stops by itself with an error. Default: logs the error, sets `process.exitCode`, and exits the
+   * process unless the program has accessed the node's `stopped` promise.
    */
   readonly onFailure?: ((error: RaftError) => void) | undefined;
 }
@@ -108,7 +108,7 @@ export async function resolveStartOptions(
   const id =
     mapPresent(options.id, (given) => requireNodeId(String(given))) ??
     saved?.id ??
-    // A restored directory has an id, but no settings yet.
+    // A directory that was restored from a backup has an id, but no settings yet.
     (await readNodeIdentity(dataDir))?.id ??
     (await findId(flags, machine));
   const settings = resolveNodeSettings({ ...flags, id }, saved, dataDir, formatOption);

@@ -23,7 +23,7 @@ export interface StartupSettings {
   readonly join?: JoinOptions | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTlsSettings | undefined;
-  /** Whether other hosts may connect without TLS (`--insecure`). Saved only to spare the flag at the next start. */
+  /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */
   readonly insecure?: boolean | undefined;
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;

@@ -24,8 +24,9 @@ const RETRY_MS = 250;
 export interface StopPermitOptions {
   /** How long the reservation lasts. If undefined, the stop is only checked, and no reservation is made. */
   readonly reserveMs?: number | undefined;
-  /** If `owner` has already reserved this node, decides whether to share that reservation. Default: never. */
+  /** Decides whether to share an existing reservation of the node, given that reservation's owner. Default: never. */
   readonly canShareWith?: (owner: string) => boolean;
+  /** The start of the reservation's owner name, by which `canShareWith` of other callers can recognize it. */
   readonly ownerPrefix?: string;
   /** How long to keep retrying while the stop is denied. */
   readonly waitMs?: number | undefined;
@@ -87,15 +88,15 @@ export function releaseStopReservations(targetCluster: TargetCluster, nodeNameOr
     while (holder !== undefined) {
       const { index } = await client.command(JSON.stringify({ op: 'release', lease: holder.lease }));
       const nextHolder = (await fetchReservations(client)).get(id);
-      // A lease id is a log index. A holder whose lease predates this release shared the reservation, so release it
-      // too. A later lease belongs to a script that was waiting for this release.
+      // A lease id is a log index. A lease from before the `release` entry shared the reservation, so release it too.
+      // A later lease belongs to a script that was waiting for its turn.
       holder = nextHolder !== undefined && nextHolder.lease < index ? nextHolder : undefined;
     }
     return { id, name, index: firstHolder?.lease ?? null };
   });
 }
 
-/** Releases this permit's reservation, but not others that share the node. */
+/** Releases this permit's reservation, but no other reservation of the same node. */
 export async function releaseStopPermit(targetCluster: TargetCluster, { id, index }: StopPermit): Promise<void> {
   if (index === null) return;
   await runWithStopContext(targetCluster, id, ({ client }) =>
@@ -109,7 +110,7 @@ async function runWithStopContext<T>(
   action: (context: StopContext) => Promise<T>,
 ): Promise<T> {
   const clusterView = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
-  // `membersSource` is the status of a responding node. Without one, `requireLeader` throws the error that explains why.
+  // `membersSource` is the status of a responding node. If there is none, `requireLeader` throws the reason.
   if (clusterView.membersSource === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
   const canReserve = !isUserMachine(clusterView.membersSource?.machine ?? 'kv');

@@ -16,7 +16,7 @@ import { nodeId } from '../raft/model/brands.ts';
 import type { TargetCluster } from './target-cluster.ts';
 
 /**
- * Transfers leadership to the named voter, or, if none is named, to the one with the most complete log. Returns the
+ * Transfers leadership to the named voter, or else to the voter that the leader finds most up to date. Returns the
  * new leader. Throws `usage` if the node is not a voter, and `unreachable` if it is down.
  */
 export async function transferLeadership(
@@ -39,7 +39,6 @@ export async function transferLeadership(
 function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string): void {
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
-  // `part` is a member's voting rights.
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
       suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],

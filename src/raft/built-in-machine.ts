@@ -1,7 +1,5 @@
-/**
- * The contract between the runtime and the state machines of this package. A state machine is deterministic, so whatever
- * needs a clock, a timer or the leader's view lives in its `MachineService`, which uses the node through a `MachineHost`.
- */
+// The contract between the runtime and the state machines of this package. A machine is deterministic, so code that
+// needs a clock, a timer or leader state lives in its `MachineService`, which calls the node through a `MachineHost`.
 
 import type { CoreState } from './core/state.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
@@ -17,7 +15,7 @@ import type {
 import type { StateMachine } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
-/** The key of the method that creates a `MachineService`. A symbol, because a user's machine may have its own `attach`. */
+/** These keys of `BuiltInMachine` are symbols, so that they cannot clash with the members of a user's machine. */
 export const ATTACH = Symbol('attach');
 export const MACHINE_NAME = Symbol('machine name');
 export const COMMAND_SET = Symbol('command set');
@@ -27,12 +25,12 @@ export const COMMAND_SET = Symbol('command set');
  * upgraded node by node: see `ClusterLevel`.
  */
 export interface CommandSet {
-  /** The commands that this version of the machine has. They include all enabled ones. */
+  /** The names of all commands in this version of the machine, a superset of `enabled`. */
   readonly names: readonly string[];
   readonly enabled: ReadonlySet<string>;
   /** Returns the name of a command that `correctCommand` has accepted. */
   getName(command: Uint8Array): string;
-  /** Returns the command that enables the named ones. */
+  /** Encodes the enablement: the log command after which the cluster accepts the commands in `names`. */
   encodeEnablement(names: readonly string[]): Uint8Array;
 }
 
@@ -61,8 +59,8 @@ export interface BuiltInMachine extends StateMachine {
    */
   neededLevel?(command: Uint8Array): number;
   /**
-   * Creates the machine's service. A server calls it once, after it has restored the machine and before it applies an entry.
-   * It must not send requests through `host` yet.
+   * Creates the machine's service. A server calls this once, after restoring the machine and before applying any
+   * entry. This method must not send requests through `host`.
    */
   [ATTACH]?(host: MachineHost): MachineService;
 }
@@ -75,7 +73,7 @@ export interface MachineHost {
   getLastApplied(): LogIndex;
   /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable`. */
   waitUntilApplied(index: LogIndex, options: RequestOptions): Promise<void>;
-  /** Returns a read index: one at least as high as that of every entry committed before the call. */
+  /** Returns a read index, which covers every entry that was committed before the call. */
   readIndex(options: RequestOptions): Promise<LogIndex>;
   /**
    * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
@@ -100,20 +98,17 @@ export interface MachineHost {
 
 /** The part of a state machine that is not replicated. It runs on every node, for as long as the server runs. */
 export interface MachineService {
-  /** Called after each applied command, before its client gets the response. It delays every write, so it must be fast. */
+  /** Called after each applied command, before its client gets the response. Must be fast: every write waits. */
   applied(index: LogIndex): void;
   /** Called after each batch of applied entries. */
   progressed(): void;
   /** Called after a leader's snapshot has replaced the state. */
   replaced(): void;
-  /** Does periodic work. Called at the start, and then about once a second. Calls never overlap, and must not reject. */
+  /** Does periodic work, at startup and then about once a second. Calls never overlap, and must not reject. */
   maintain(): Promise<void>;
   /** See `RaftService.query`. */
   query(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array>;
-  /**
-   * Whether this command must be authorized by `screen` if its client lacks the `admin` role. It delays writes, so it
-   * must be fast.
-   */
+  /** Whether `screen` must authorize this command if its client is not an `admin`. Must be fast: writes wait. */
   needsScreening(command: Uint8Array): boolean;
   /**
    * Authorizes the command of a client that lacks the `admin` role, and returns the command to append. Errors:

@@ -7,12 +7,13 @@ import { EchoMachine } from './machine/echo-machine.ts';
 import { MACHINE_NAMES } from './machine/machine-name.ts';
 import type { StateMachine } from './state-machine.ts';
 
-/** A kind of state machine. `create` is called each time a node starts, and each time a tool replays a log. */
+/** A kind of state machine. `create` is called whenever a node starts or a tool replays a log. */
 export interface MachineType {
   /** One of `MACHINE_NAMES`, `CUSTOM_MACHINE`, or the name in `definition`. */
   readonly name: string;
   /** Set for a machine from `defineMachine`. */
   readonly definition?: UntypedDefinition;
+  /** Despite its name, `BuiltInMachine` fits any machine: it only adds optional hooks to `StateMachine`. */
   create(): BuiltInMachine;
 }
 

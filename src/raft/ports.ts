@@ -30,7 +30,7 @@ export interface LogStore {
   saveCommitHint(index: LogIndex): Promise<void>;
   /** Tests whether the disk accepts writes, by rewriting data unchanged. Optional for backward compatibility. */
   writeAgain?(): Promise<void>;
-  /** Whether the open log files have not been deleted, moved or replaced. Optional for backward compatibility. */
+  /** False if an open log file has been deleted, moved or replaced. Optional for backward compatibility. */
   isFindable?(): Promise<boolean>;
   /** Returns the index of the first entry, or the next index if the log is empty. Earlier entries are in a snapshot. */
   firstIndex(): LogIndex;
@@ -106,8 +106,8 @@ export interface PeerMemory {
   /** Called with a warning when `save` fails. It is not called again until a save has succeeded. */
   onSaveFailure?: (warning: string) => void;
   /**
-   * Keeps the records of `peers` and the most recent ones of other nodes, and drops the rest. Records of former
-   * members are useful, because a removed node that is restored from a copy still acts as a member.
+   * Keeps the records of `peers` and the most recent records of former members, and drops the rest. A former member
+   * may return: if it is restored from an older copy, it does not know that it was removed.
    */
   retain(peers: ReadonlySet<NodeId>): void;
 }
@@ -173,16 +173,16 @@ export interface Hello extends LocalIdentity {
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node is still waiting for a majority to confirm that it has lost no data. */
   readonly isUnproven?: boolean | undefined;
-  /** Whether a peer has found that the node has lost data. If so, no peer counts its acknowledgements. */
+  /** Whether a peer has found that the sender has lost data. If so, no peer counts the sender's acknowledgements. */
   readonly isOutdated?: boolean | undefined;
   /**
-   * The term and last index that the process found on disk at its start. Peers need them to detect a data loss, which
-   * the current values no longer show once the node has caught up.
+   * The term and last index that the process found on disk at its start. Peers use them to detect data loss: once the
+   * node has caught up, `term` and `lastIndex` no longer show the loss.
    */
   readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
   /**
    * The sender's verdict on whether the receiver has lost data. Sent only to a receiver that has reported `isUnproven`
-   * or has lost data. Such a receiver may not know that the sender is a member, so it might never ask for the verdict.
+   * or has lost data. It is sent unasked: such a receiver may not know that the sender is a member, and never ask.
    */
   readonly comparison?: Comparison;
   /** A summary of the sender's cluster. Sent only to nodes of another cluster. */
@@ -271,8 +271,8 @@ export interface Transport {
   /** Reports which members this node can reach. Absent if the transport does not track that. */
   links?(): readonly LinkStats[];
   /**
-   * Checks whether `node`, a non-member, has reported that it remembers this node with a different data directory. If
-   * so, returns the voters and commit index that `node` had at that time.
+   * Checks whether the non-member `node` has claimed that this node's data directory was replaced. If so, returns the
+   * voters and commit index that `node` had when it made the claim.
    */
   findDispute?(node: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined;
   /** Stops the transport. Resolves when no message is in flight. */
@@ -289,12 +289,12 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** Handles the `Hello` that a member sends with each message. */
   progressed(hello: Hello): void;
-  /** Handles a peer's verdict on this node's data, which the peer has compared with its stored record of this node. */
+  /** Handles a peer's verdict (`finding`) on whether this node has lost data, judged by the peer's `PeerMemory`. */
   compared(peer: NodeId, finding: Finding, basis?: FindingBasis): void;
   /**
    * Reports an identity conflict. `reason` is a clause without a full stop. `kind` is one of:
    * - `foreign`: the server at the peer's address belongs to another cluster.
-   * - `outnumbered`: like `foreign`, but this node is probably the misconfigured one. It stops if its log is empty.
+   * - `outnumbered`: like `foreign`, but this node is probably misconfigured, and stops if its own log is empty.
    * - `twin`: another process uses this node's id.
    */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void;

@@ -9,7 +9,7 @@ const COMMAND_TIMEOUT_MS = 5_000;
 /** The index of the start time (field 22 of `/proc/<pid>/stat`) among the fields that follow the process name. */
 const START_TIME_FIELD_INDEX = 19;
 
-/** Uses `/proc` on Linux, `ps` elsewhere, and signal 0 if neither is available, as in an empty chroot. */
+/** Looks up processes in `/proc` on Linux, else with `ps`, else (as in an empty chroot) by sending signal 0. */
 export function createSystemProcessTable(): ProcessTable {
   const bootId = tryReadText('/proc/sys/kernel/random/boot_id');
   if (bootId !== undefined) return createProcfsProcessTable(bootId.trim());

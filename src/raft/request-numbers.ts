@@ -1,4 +1,4 @@
-// Reads the ids and numbers in requests, which plain JavaScript may pass as either numbers or text. Errors: `usage`.
+// Validates the ids and numbers in requests. Plain JavaScript may pass them as numbers or as text. Errors: `usage`.
 
 import { createUsageError } from '../lib/errors.ts';
 import { readInteger } from '../lib/number-option.ts';

@@ -164,7 +164,7 @@ export class Server implements RaftService {
     return await this.#requireRunning().machineService.query(query, consistency, options);
   }
 
-  /** Internal, for the HTTP routes: runs a query that is encoded as bytes only if it must be forwarded. */
+  /** Internal, for the HTTP routes. Runs a query without encoding it as bytes, unless it must be forwarded. */
   [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result> {
     return this.#requireRunning().requests.readTyped(query, options);
   }

@@ -23,9 +23,7 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
   /** How long to wait for the result. Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
-  /**
-   * Whether another node forwarded the request. If so, a non-leader fails with `no-leader` instead of forwarding it.
-   */
+  /** Whether another node forwarded the request. If so, a non-leader throws `no-leader` and does not forward it. */
   readonly forwarded?: boolean;
   /** The client's name, which is recorded in the log entries of its commands. */
   readonly caller?: string | undefined;
@@ -140,7 +138,7 @@ export interface LogPage {
   readonly entries: readonly Entry[];
   /** The commit index as last reported by the leader; null if the node knows no leader. */
   readonly commitIndex: LogIndex | null;
-  /** The hash of the state after the last of `entries`; undefined unless that is the last applied entry. */
+  /** The hash of the state after this page. Undefined unless the page ends with the node's last applied entry. */
   readonly stateHash: number | undefined;
 }
 
@@ -223,8 +221,8 @@ export interface OpenWatchOptions extends RequestOptions {
   readonly from?: LogIndex;
   /**
    * Whether the reader accepts several changes with the same index (one entry that changes several keys). If not, the
-   * watch fails with `unsupported` at the first entry that changes two watched keys. This protects a reader that
-   * resumes at the next index after each change, which would skip the entry's other changes.
+   * watch fails with `unsupported` at the first entry that changes two watched keys. Without this error, a reader
+   * that resumes at the next index after each change could miss the entry's other changes.
    */
   readonly together?: boolean;
 }

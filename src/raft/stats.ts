@@ -136,11 +136,11 @@ export interface Restarts {
 /** The connectivity from this node to another member, which it probes ("greets") every second. */
 export interface LinkStats {
   readonly id: NodeId;
-  /** How long this node has been probing the member. It restarts from 0 if this process was paused. */
+  /** How long this node has been probing the member. The time restarts from 0 after a pause of this process. */
   readonly greetedForMs: number;
   /** The time since this node last reached the member at its address; null if it never has. */
   readonly reachedMs: number | null;
-  /** The time since the member last accepted a message from this node. While it rejects them, it grants no vote. */
+  /** The time since the member last accepted this node's messages. A member that rejects them grants it no vote. */
   readonly acceptedMs: number | null;
 }
 
@@ -167,7 +167,7 @@ export interface DiskStats {
   readonly isAlmostFull: boolean;
   /** Whether the open log files were deleted or replaced, so that the node will lose its data when it stops. */
   readonly isLogLost?: boolean;
-  /** The error of the last write with which the idle node tested its disk, if that write failed. */
+  /** An idle node tests its disk with a write. This is the error of the last test, if it failed. */
   readonly failure?: string;
 }
 

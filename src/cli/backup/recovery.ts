@@ -1,6 +1,6 @@
-// Plans and renders the recovery from a loss of quorum, for `raft recover`. A survivor is the data directory of a
-// surviving node; `plan.survivors` lists the best one first. `plan.strayed` lists the survivors that lost data and
-// whose logs may have diverged since.
+// Plans and renders `raft recover`, after a loss of quorum. `plan.survivors` are the remaining data directories, best
+// first. Among them, `voting` would vote if started, `repairable` would restore a majority if repaired from the best
+// log, and `strayed` lost data and may have diverged since.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -156,7 +156,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   ];
 }
 
-/** Describes which writes a recovery keeps and loses. It keeps all acknowledged entries up to `safeThrough`. */
+/** Describes which writes a recovery keeps. The best log certainly has all committed entries up to `safeThrough`. */
 function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;

@@ -41,7 +41,7 @@ export interface PointInTimeFlags {
 
 /**
  * Loads a snapshot file, or a backup directory's state at the given index or time (by default the latest). Throws
- * `configuration` if a different state machine than `--machine` wrote it.
+ * `configuration` if the state was not written by the machine in `--machine`.
  */
 export async function loadSnapshotArgument(
   path: string,
@@ -53,7 +53,7 @@ export async function loadSnapshotArgument(
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
-    // The constructor throws if another machine wrote the snapshot, or if `machine` lacks a command enabled in it.
+    // Only a check: this throws if another machine wrote the snapshot, or if `machine` lacks an enabled command.
     if (machine !== undefined) new (await import('../../operate/backup/replay.ts')).BackupReplay(snapshot, machine);
     if (pointInTime === undefined) return snapshot;
     throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);

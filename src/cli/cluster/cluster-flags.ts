@@ -27,9 +27,9 @@ export function getTlsFilesFromEnv(): readonly string[] | undefined {
 }
 
 /**
- * Regex alternatives for the commands that contact running nodes, and so accept `--dir`, `--server` and `--tls`. This
- * list and `DIRECTORY_COMMANDS` are hard-coded so that startup need not read oclif's manifest.
- * test/cli/cluster/cluster-flags.test.ts checks both against the flags of every command.
+ * Regex alternatives for the commands that contact running nodes, and so accept `--dir`, `--server` and `--tls`. The
+ * lookaheads skip offline forms, and `lock … -- COMMAND`, where COMMAND would get an appended flag. This list and the
+ * next are hard-coded so that startup need not read oclif's manifest. cluster-flags.test.ts checks both.
  */
 const ONLINE_COMMANDS =
   'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|query|snapshot save|status(?! DIR)|top|upgrade';

@@ -65,7 +65,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
     urls: etcdUrls,
     tls,
     credentials: login,
-    // The watcher repeats these settings of the user in the `etcdctl` commands that it suggests.
+    // The watcher needs the user's settings to suggest `etcdctl` commands that work as printed.
     etcdctl: {
       flags: Object.fromEntries(
         Object.entries(etcdctlFlags).flatMap(([name, value]) => (value ? [[name, value]] : [])),
@@ -89,7 +89,7 @@ function rejectEtcdFlags(flags: EtcdFlags): void {
   ]);
 }
 
-/** Returns the addresses to query (undefined for the local cluster), and whether the user declared them etcd. */
+/** Returns the addresses to query (undefined for the local cluster), and whether the user's settings imply etcd. */
 async function resolveEndpoints(
   flags: EtcdFlags,
 ): Promise<{ readonly endpoints: readonly string[] | undefined; readonly isEtcd: boolean }> {

@@ -1,5 +1,5 @@
 // Text output of `raft status`. It renders an overview: the status of all nodes of a cluster at one point in time. A
-// node's `part` is its membership status, such as voter or learner.
+// node's `part` is its voting rights, such as voter or learner.
 
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

@@ -22,11 +22,11 @@ function parseMachine(text: string): string {
 }
 
 /**
- * Loads a value of `--machine`. The file's default export is a machine from `defineMachine`; or it exports
- * `createMachine()`, which returns a plain one. Errors: `usage`.
+ * Loads the machine that `--machine` names. A file must export either a machine from `defineMachine` as its default,
+ * or a function `createMachine` that returns a `StateMachine`. Errors: `usage`.
  */
 export async function loadMachine(nameOrFile: string): Promise<MachineType> {
-  // Imported lazily, so that a command that only has the flag starts fast.
+  // Imported lazily, so that a command starts fast unless it loads a machine.
   const { getBuiltInType, toDefinedType, toStateMachine } = await import('../../raft/create-machine.ts');
   if (isBuiltInName(nameOrFile)) return getBuiltInType(nameOrFile);
   const exports = await importMachineFile(nameOrFile);
@@ -52,7 +52,7 @@ export function findExportedDefinition(exports: Readonly<Record<string, unknown>
 
 let isConsoleRedirected = false;
 
-/** Keeps what a user's machine prints with `console` off standard output, which is reserved for the results. */
+/** Redirects the `console` output of a user's machine, because standard output is reserved for the results. */
 export function redirectConsole(stream: NodeJS.WritableStream = process.stderr): void {
   isConsoleRedirected = true;
   Object.assign(console, new Console(stream));
@@ -82,7 +82,7 @@ function suggestLoadFix(file: string, error: unknown): readonly string[] {
 
 /**
  * Returns the `--machine` flag for a suggested command, with a leading space. If the user gave no `flagValue` but the
- * data belongs to a user's machine, the value is the placeholder FILE, because no tool loads code that the data names.
+ * data belongs to a user's machine, the value is the placeholder FILE: commands never load code unless the user asks.
  */
 export function formatMachineArgument(flagValue: string | undefined, dataMachineName?: string): string {
   if (flagValue !== undefined) return ` --machine ${quoteShellArg(flagValue)}`;

@@ -45,7 +45,7 @@ function parseHost(text: string): string {
   return `${wildcard}${new URL(url).hostname.replace(/^\[(.*)\]$/, '$1')}`;
 }
 
-/** Throws `usage` for an argument that is not UTF-8. Node.js has replaced its invalid bytes with U+FFFD. */
+/** Throws `usage` for an argument that is not UTF-8. Node.js replaces invalid bytes in arguments with U+FFFD. */
 export function rejectInvalidUtf8(argv: readonly string[]): void {
   const invalidArg = argv.find((word) => word.includes('\uFFFD'));
   if (invalidArg === undefined) return;

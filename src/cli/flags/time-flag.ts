@@ -62,7 +62,7 @@ export function parseSearchTimeMs(text: string, currentEntryMs = Date.now()): nu
   return parseTime(text, { what: 'an index or a time', ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}) }).getTime();
 }
 
-/** Describes how the time flags were read, so that the user notices a wrong zone. Undefined for UTC or no flags. */
+/** Shows each time flag with its zone, so that the user notices a wrong zone. Undefined if the local zone is UTC. */
 export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): string | undefined {
   const clauses = Object.entries(flags).flatMap(([name, value]) =>
     value instanceof Date && getLocalZone().getOffsetMs(value.getTime()) !== 0
@@ -105,9 +105,8 @@ function parseTimestampMs(text: string, isEnd: boolean): number {
   return resolveLocalTime(text, timeMs, { isStartOfDay: hourAndMinute === undefined });
 }
 
-/** Converts the digits after a decimal point to milliseconds. */
-function parseFractionMs(fraction: string): number {
-  return Number(fraction.slice(0, 3).padEnd(3, '0'));
+function parseFractionMs(decimalDigits: string): number {
+  return Number(decimalDigits.slice(0, 3).padEnd(3, '0'));
 }
 
 /** Normalizes `+0100`, `+01` and `+0100 CET` to `+01:00`. */

@@ -154,7 +154,7 @@ const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 /** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
 async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
   let head: Uint8Array = EMPTY_BYTES;
-  // Do not wait for more input if a short line was typed.
+  // Stop at a line feed too: a user who has typed a very short line must not have to type more.
   while (head.length < ENCODING_PROBE_BYTES && !head.includes(LINE_FEED)) {
     const { done, value } = await chunks.next();
     if (done === true) break;

@@ -100,7 +100,7 @@ export class LineTracker {
     }
   }
 
-  /** Says which lines were applied, and how to resume after them. Empty if no line has had a response. */
+  /** Reports which lines were applied, and how to resume after them. Empty if no line has had a response. */
   #suggestResume(intro: string): readonly string[] {
     if (this.#lastAnsweredLine === 0) return [];
     const rejectedCount = this.#rejections.length;

@@ -13,7 +13,7 @@ import { escapeMultilineIfTty } from '../io/terminal.ts';
 export function throwIfRejected(client: RaftClient, response: Uint8Array, kind: 'command' | 'query'): void {
   const message = findKvErrorMessage(response);
   if (message === undefined) return;
-  // A defined machine's handler may have changed the state before it threw, so its message must not say "refused".
+  // A defined machine's handler may have changed the state before it threw, so do not call that "refused".
   const text = runsDefinedMachine(client) ? message : `The state machine refused the ${kind}: ${message}.`;
   throw new RaftError('machine-error', text);
 }
@@ -34,7 +34,7 @@ export function formatResponse(client: RaftClient, response: Uint8Array): string
   return output.endsWith('\n') ? output : `${output}\n`;
 }
 
-/** Returns a defined machine's result, or null if it has none. Undefined for an error or any other kind of machine. */
+/** Returns what a defined machine's handler returned (null for nothing). Undefined for an error or other machines. */
 function findResult(client: RaftClient, response: Uint8Array): unknown {
   const json = runsDefinedMachine(client) ? tryParseJsonBytes(response) : undefined;
   return getField(json, 'ok') === true ? (getField(json, 'result') ?? null) : undefined;

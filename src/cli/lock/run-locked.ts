@@ -1,5 +1,5 @@
 // Runs the user's command for `raft lock`. The job is that command and its descendants. A watchdog process kills the
-// job if `raft lock` cannot, because it is itself killed or suspended.
+// job if `raft lock` has been killed or suspended and cannot do so.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -86,6 +86,7 @@ function buildJobEnvironment({ name, token, slot }: Lock, jobId: string): NodeJS
     RAFT_LOCK_NAME: name,
     RAFT_LOCK_TOKEN: String(token),
     RAFT_LOCK_SLOT: String(slot),
+    // Descendants inherit the job id, by which they can be found. With nested locks, the variable lists several ids.
     [JOB_VARIABLE]: `${process.env[JOB_VARIABLE] ?? ''} ${jobId}`.trim(),
   };
 }
@@ -106,7 +107,7 @@ function forwardSignals(
   const forward = (signal: NodeJS.Signals): void => {
     const isKeyboardSignal = signal === 'SIGINT' || signal === 'SIGQUIT';
     wasTerminationRequested ||= !signal.startsWith('SIGUSR');
-    // Scan for descendants before the signal kills their parents, after which some could not be found.
+    // Scan for descendants first: some cannot be found once the signal has killed their parents.
     job.scanPids();
     // The terminal has already sent Ctrl-C to the child, and many programs skip their cleanup on a second signal.
     if (!isKeyboardSignal || !isInForeground()) signalChild(signal);

@@ -8,11 +8,11 @@ import { Job } from './job.ts';
 
 /** A message from `raft lock` to its watchdog, sent as one line of JSON. */
 interface WatchdogHeartbeat {
-  /** The job's id. Its processes inherit the id in their environment, by which they can be found. */
+  /** The job's id. The job's processes inherit it in their environment, so the watchdog can find them. */
   readonly mark: string;
   /** The known processes of the job, including any whose environment lacks the id. */
   readonly pids: readonly number[];
-  /** The time, by `readMonotonicMs`, by which the job must be dead unless another heartbeat arrives. */
+  /** The job must be dead by this time (on the clock of `readMonotonicMs`), unless another heartbeat arrives. */
   readonly killAtMs: number;
   /** How long the job may take to exit between SIGTERM and SIGKILL. */
   readonly graceMs: number;

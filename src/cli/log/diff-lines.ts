@@ -107,7 +107,7 @@ function findHighestIndex(indexes: readonly (string | null)[]): bigint {
   return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
 }
 
-/** Adds the JSON keys of older releases, because scripts may read them. Omits the keys that depend on who votes. */
+/** Adds the JSON keys of older releases for scripts, except the keys whose values depend on the set of voters. */
 export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
   const identities = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
   const lastIndex = findHighestIndex(summary.logs.map(({ last }) => last));

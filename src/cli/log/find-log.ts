@@ -133,7 +133,7 @@ async function resolveLogPath(name: string, clusterDir: string | undefined): Pro
   return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
 }
 
-/** Reads the cluster in `dir`, or without `dir` in the default or the working directory. */
+/** Reads the cluster in `dir`. Without `dir`, tries the default cluster directory, then the working directory. */
 export async function findLocalCluster(dir: string | undefined): Promise<Cluster | undefined> {
   const candidates = dir === undefined ? [DEFAULT_CLUSTER_DIR, '.'] : [dir];
   const clusterDir = candidates.find(isClusterDirectory);

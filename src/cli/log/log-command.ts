@@ -25,7 +25,7 @@ interface SecretsFlags {
 
 /** The base class of the commands that show the content of a log, which may contain passwords, tokens and keys. */
 export abstract class LogCommand extends BaseCommand {
-  /** Repeated, because oclif's manifest inherits this property only from the direct base class. */
+  /** `BaseCommand` sets this too, but oclif's manifest reads the property only from a command's direct base class. */
   static override enableJsonFlag = true;
 
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */

@@ -22,7 +22,7 @@ export async function findMostCommittedPeer(dataDir: string): Promise<ClusterNod
 
 async function pickMostCommitted(nodes: readonly ClusterNode[]): Promise<ClusterNode | undefined> {
   const commitIndexes = await Promise.all(
-    // The commit hint is the highest index that a log records as committed. A missing or unreadable log counts as 0.
+    // A missing or unreadable log counts as 0.
     nodes.map(({ dataDir }) =>
       locateLog(dataDir)
         .then(readCommitHint)

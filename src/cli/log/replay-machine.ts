@@ -1,4 +1,4 @@
-// `--machine` of the commands that replay a log.
+// The `--machine` flag of the commands that replay a log.
 
 import { Writable } from 'node:stream';
 import { createLogSource } from '../../inspect/source/create-source.ts';
@@ -12,8 +12,8 @@ export const replayMachineFlag = {
 };
 
 /**
- * Returns undefined for the key-value store. What the machine prints with `console` goes to standard error, or nowhere
- * if `isFullScreen`, so that it cannot corrupt the output. Errors: `usage`.
+ * Loads the machine that `--machine` names; undefined for the key-value store. Redirects `console` to standard error,
+ * or discards it if `isFullScreen`, so that the machine cannot corrupt the output. Errors: `usage`.
  */
 export async function loadReplayMachine(flag = 'kv', isFullScreen = false): Promise<MachineType | undefined> {
   if (flag === 'kv') return undefined;

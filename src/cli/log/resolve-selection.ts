@@ -26,6 +26,7 @@ export async function resolveSelection(
     createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
   if (estimatedTimes === undefined) return selection;
+  // A hint is a timestamp that some entries contain. The times of the other entries are estimated from the hints.
   if (!estimatedTimes.hasHints)
     throw createUsageError('Nothing in this log says when its entries were written.', [
       'Select them by index: --from, --to',

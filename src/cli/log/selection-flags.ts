@@ -21,7 +21,7 @@ const uint64Flag = Flags.custom<bigint, { readonly what: string }>({
 export const createIndexFlag = (description: string) =>
   uint64Flag({ description, helpValue: 'INDEX', what: 'an index' });
 
-/** A time is an inclusive upper bound (`isEnd`): `14:05:07` means 14:05:07.999. */
+/** A time is rounded up (`isEnd`), so that `14:05:07` includes everything up to 14:05:07.999. */
 export const createIndexOrTimeFlag = (description: string) =>
   Flags.custom<bigint | Date>({
     description,

@@ -18,12 +18,12 @@ export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): r
   return [...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
 }
 
-/** Splits the arguments into one string for each member, as `resolveMemberAddress` expects. */
+/** Splits the arguments at commas, into one string for each member. The name of a known node is never split. */
 export function splitMemberArguments(view: ClusterView, argv: readonly unknown[]): readonly string[] {
   return splitNodeNames(argv, (text) => findNode(view.known, text) !== undefined);
 }
 
-/** Throws `usage` if the list names a node twice: the user probably meant another node, which would be removed. */
+/** Throws `usage` if a node is listed twice. The user probably meant another node, and omitting it would remove it. */
 export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: Membership): void {
   const ids = [...voters, ...learners].map(({ id }) => id);
   const repeated = ids.find((id, position) => ids.indexOf(id) !== position);

@@ -45,7 +45,7 @@ const STATUS_TIMEOUT_MS = 500;
 export abstract class MembershipCommand extends BaseCommand {
   #isDryRun = false;
 
-  /** Shows the progress of a change on a terminal. On a signal, notes that the change continues, and exits. */
+  /** Shows the progress of a change on a terminal. A signal exits, with a note that the change continues. */
   protected readonly withProgress: ProgressRunner = async (client, view, runChange) => {
     const liveArea = new LiveArea(process.stderr);
     const progressController = new AbortController();
@@ -63,7 +63,7 @@ export abstract class MembershipCommand extends BaseCommand {
       progressController.abort();
       await progressTask;
       liveArea.clear();
-      // Remove the signal callback that was set above.
+      // Keep exiting on a signal, but without the note above.
       this.exitOnSignal();
     }
   };

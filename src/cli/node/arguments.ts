@@ -10,7 +10,7 @@ export const optionalNodesArgument = {
   node: optionalArgument('The name, id or address of a node. You can give several. Default: all nodes.'),
 };
 
-/** Splits arguments at commas, except those for which `isKnown` is true: a node's name may contain commas. */
+/** Splits each argument at commas, unless `isKnown` accepts all of it: a node's name may contain commas. */
 export function splitNodeNames(
   argv: readonly unknown[],
   isKnown: (name: string) => boolean = () => false,

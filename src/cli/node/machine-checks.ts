@@ -17,7 +17,7 @@ export async function loadClusterMachine(nameOrFile: string): Promise<ClusterMac
   return { machine: (await loadMachine(nameOrFile)).name, machineFile: nameOrFile };
 }
 
-/** Loads the machine `nameOrFile`. Throws if its file is missing or does not load, or the cluster runs another one. */
+/** Throws if the machine's file is missing or does not load, or if the cluster runs a different machine. */
 export async function requireLoadableMachine(
   cluster: Cluster,
   nameOrFile = requireMachineArgument(cluster),
@@ -29,10 +29,10 @@ export async function requireLoadableMachine(
 
 /** Throws `configuration` if `machine` cannot start from the snapshot. */
 export function requireRestorable(snapshot: Snapshot, machine: string): void {
-  const owner = getSnapshotMachineName(snapshot);
-  if (canOwnSnapshot(machine, owner)) return;
+  const snapshotMachine = getSnapshotMachineName(snapshot);
+  if (canOwnSnapshot(machine, snapshotMachine)) return;
   throw new WrongMachineError(
-    `The state to restore is ${describeMismatch(owner, machine, 'of')}. Nothing was created.`,
-    [`Name its machine: --machine ${isBuiltInName(owner) ? owner : 'FILE'}`],
+    `The state to restore is ${describeMismatch(snapshotMachine, machine, 'of')}. Nothing was created.`,
+    [`Name its machine: --machine ${isBuiltInName(snapshotMachine) ? snapshotMachine : 'FILE'}`],
   );
 }

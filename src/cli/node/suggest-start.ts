@@ -32,7 +32,7 @@ export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'):
   return `raft node run --id ID --data-dir ${quoteShellArg(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
 }
 
-/** Returns the command that adds a removed node again. It needs `--server` only if the data directory lists no peers. */
+/** Returns the command that adds a removed node again, with `--server` if the data directory lists no peers. */
 export function suggestRejoinCommand(
   dataDir: string,
   hasKnownPeers: boolean,

@@ -86,7 +86,7 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
 
 const SIGNAL_TIMEOUT_MS = 5_000;
 
-/** Creates the actions that inject faults. A node is restarted with the program that it runs now. */
+/** Creates the actions that inject faults. A restarted node runs the same program as at the time of this call. */
 export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programArgsById = new Map<string, readonly string[]>();
   for (const node of cluster.nodes)

@@ -18,7 +18,6 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
   }
 }
 
-/** Converts the simulator's state to an overview: the status of all nodes at one instant, as `raft top` shows it. */
 function toClusterOverview({ cluster: { isLinkBlocked }, nodes, atMs, faults }: SimView): ClusterOverview {
   // The blocked links, reported as if a user had partitioned the network.
   const userCuts = nodes.flatMap((from) =>

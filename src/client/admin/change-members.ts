@@ -99,8 +99,8 @@ async function attemptChange(
 }
 
 /**
- * Names the desired voters that the leader has not heard from within an election timeout. Omits nodes that are not
- * yet members, which the leader checks itself.
+ * Returns the names of the desired voters that the leader has not heard from within an election timeout. Omits nodes
+ * that are not yet members: the leader probes those when it receives the change.
  */
 export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership): readonly string[] {
   const unresponsive = view.leader?.members.filter(({ isHeard }) => isHeard === false) ?? [];

@@ -19,7 +19,7 @@ export interface ClusterEndpoints {
   readonly servers: readonly string[];
   /** The nodes that the directory of a local cluster lists; undefined if the cluster was given by its addresses. */
   readonly localCluster: { readonly nodes: readonly KnownNode[] } | undefined;
-  /** The expected cluster id. Default: that of the first node that responds. */
+  /** The expected cluster id. Default: the cluster id of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
@@ -35,7 +35,7 @@ export interface StatusResponse {
 export interface ClusterView {
   /** One response for each address that was queried. */
   readonly answers: readonly StatusResponse[];
-  /** The error with which the nodes reject this client; set only if no node accepts it. */
+  /** Set only if no node returned a status: the error if all nodes are down, or if a node rejects this client. */
   readonly rejectionError?: RaftError | undefined;
   /** The status of the leader that a majority follows; undefined if there is none or it did not respond. */
   readonly leader: NodeStatus | undefined;

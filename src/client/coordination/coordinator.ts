@@ -27,7 +27,7 @@ import type {
   TransactionResult,
 } from './types.ts';
 
-/** The operations that are sent as queries. All others are commands, which go through the log. */
+/** The operations that bypass the log as queries. `renew` is one, because the leader tracks TTLs only in memory. */
 const QUERY_OPERATIONS: ReadonlySet<KvRequest['op']> = new Set(['get', 'renew', 'lease', 'locks']);
 
 /** A fencing token that never matches: tokens are log indexes, and no log grows this long. */
@@ -41,7 +41,7 @@ interface LeasedKey {
   readonly index: number;
 }
 
-/** Implements transactions, leases and locks on `command` and `query`, for the HTTP client and the simulator. */
+/** Builds transactions, leases and locks on top of `command` and `query`, for the HTTP client and the simulator. */
 export abstract class Coordinator implements Coordination {
   readonly #closeController = new AbortController();
   readonly #connection: KvConnection;
@@ -180,7 +180,7 @@ export abstract class Coordinator implements Coordination {
 }
 
 /** Validates a condition's `index` or `token`, and converts it to a number if the caller passed a string. */
-function parseConditionNumbers<Given>(condition: Given): Given {
+function parseConditionNumbers<Condition>(condition: Condition): Condition {
   const name = ['index', 'token'].find((each) => each in Object(condition));
   return name === undefined ? condition : { ...condition, [name]: readInteger(name, Object(condition)[name]) };
 }
@@ -225,7 +225,7 @@ async function keepKeyRegistered(
 
 /**
  * Waits until the lease is lost or the key is deleted, and returns the reason. The key can vanish although the lease
- * is valid: another client may overwrite it with its own lease, which then expires.
+ * is valid: another client may overwrite the key under a different lease, which then expires.
  */
 async function waitForKeyLoss(
   connection: KvConnection,

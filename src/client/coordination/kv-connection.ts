@@ -9,7 +9,7 @@ export interface KvCallOptions {
   readonly delayMs?: number;
   /** The name of the state machine that the request is for. If the cluster runs another, nothing is sent. */
   readonly machine?: string;
-  /** Whether the request creates a lease. If so, the client first checks that an unnamed machine is the `kv` store. */
+  /** Whether the request creates a lease. If so, and the cluster's machine has no name, the client probes for `kv`. */
   readonly startsLease?: boolean;
 }
 

@@ -11,13 +11,13 @@ import type { Lease } from './types.ts';
 const RENEW_TTL_FRACTION = 1 / 5;
 const GIVE_UP_TTL_FRACTION = 2 / 3;
 
-/** Bounds of the interval between lease checks. One long timer would stand still while the host is suspended. */
+/** The time between lease checks. It is short because timers stop while the host sleeps, but leases still expire. */
 const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 
 /** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
 
-/** Kept short: the TTL counts from when a renewal was sent, so a retry gains more time than a late response. */
+/** A renewal extends a lease from the time it was sent. So a quick retry is better than waiting for a late response. */
 const RENEW_TIMEOUT_MS = 2_000;
 
 /**
@@ -38,7 +38,6 @@ export function startStopwatch(clock: Clock): () => number {
   return () => Math.max(clock.nowMs() - monotonicStartMs, clock.wallMs() - wallStartMs);
 }
 
-/** A lease that the cluster has just granted. */
 export interface GrantedLease {
   readonly id: number;
   readonly ttlMs: number;
@@ -96,7 +95,7 @@ export class LeaseKeeper {
       abortController: new AbortController(),
     };
     const leaseWithSameId = this.#unreleasedLeases.get(id);
-    if (leaseWithSameId !== undefined) this.#markLost(leaseWithSameId, CLUSTER_RESET_REASON);
+    if (leaseWithSameId !== undefined) this.#markGone(leaseWithSameId, CLUSTER_RESET_REASON);
     // The grant includes the identifying timestamps only if it acquired a lock at once. Otherwise, fetch them.
     if (holder === undefined) await this.#verifyStillExists(tracked);
     if (tracked.getAgeMs() >= RENEW_TTL_FRACTION * ttlMs) await this.#renew([tracked]);
@@ -138,7 +137,7 @@ export class LeaseKeeper {
   }
 
   /**
-   * Queries whether the cluster still has this lease (not just its id), and marks the lease as lost if not. Also
+   * Queries whether the cluster still has this lease (not just its id), and marks the lease as gone if not. Also
    * records the holder once the lease has acquired its lock.
    */
   async #verifyStillExists(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
@@ -146,15 +145,15 @@ export class LeaseKeeper {
     const knownTimes = tracked.times;
     const query = { lease: tracked.id, waitMs: options.delayMs };
     const { found, holder, beganMs } = await this.#connection.send('lease', query, options);
-    if (!found) this.#markLost(tracked, LEASE_ENDED_REASON);
-    else if (holder !== undefined && !canBeHolder(tracked, holder)) this.#markLost(tracked, CLUSTER_RESET_REASON);
+    if (!found) this.#markGone(tracked, LEASE_ENDED_REASON);
+    else if (holder !== undefined && !canBeHolder(tracked, holder)) this.#markGone(tracked, CLUSTER_RESET_REASON);
     else this.#checkIdentity(tracked, knownTimes, { beganMs, sinceMs: holder?.sinceMs });
     if (!tracked.isGone) tracked.holder ??= holder;
     return !tracked.isGone;
   }
 
   /**
-   * Marks the lease as lost if the reported timestamps differ from `knownTimes`, and otherwise records any new ones.
+   * Marks the lease as gone if the reported timestamps differ from `knownTimes`, and otherwise records any new ones.
    * `knownTimes` must date from before the request, because the lease may acquire its lock in the meantime.
    */
   #checkIdentity(tracked: TrackedLease, knownTimes: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
@@ -163,7 +162,7 @@ export class LeaseKeeper {
       (knownTimes.sinceMs === undefined || sinceMs === knownTimes.sinceMs);
     if (isSameLease)
       tracked.times = { beganMs: tracked.times.beganMs ?? beganMs, sinceMs: tracked.times.sinceMs ?? sinceMs };
-    else this.#markLost(tracked, CLUSTER_RESET_REASON);
+    else this.#markGone(tracked, CLUSTER_RESET_REASON);
   }
 
   /** Gives up overdue leases, renews those that are due, and schedules the next tick. */
@@ -221,7 +220,7 @@ export class LeaseKeeper {
       const endedIds = new Set(response.ended);
       for (const [position, { tracked, knownTimes }] of timesAtSend.entries()) {
         tracked.renewalError = undefined;
-        if (endedIds.has(tracked.id)) this.#markLost(tracked, LEASE_ENDED_REASON);
+        if (endedIds.has(tracked.id)) this.#markGone(tracked, LEASE_ENDED_REASON);
         else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
       }
       if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
@@ -246,7 +245,7 @@ export class LeaseKeeper {
     }
   }
 
-  #markLost(tracked: TrackedLease, reason: string): void {
+  #markGone(tracked: TrackedLease, reason: string): void {
     tracked.isGone = true;
     this.#markExpired(tracked, createLeaseLostError(tracked, reason));
   }
@@ -265,8 +264,8 @@ export class LeaseKeeper {
 
 /** Whether the reported lock holder can be this lease. This check works even if the node does not report `beganMs`. */
 function canBeHolder(tracked: TrackedLease, { owner, lease, token }: LockHolder): boolean {
-  // The fencing token equals the lease id only if the lock was acquired without waiting. If `tracked` had done that,
-  // its grant would have set `tracked.holder`. So if that field is unset, the holder is another lease with the same id.
+  // `token === lease` means that the holder got the lock without waiting. The grant of such a lease includes `holder`.
+  // So if `tracked.holder` is unset, the reported holder is another lease with the same id.
   return owner === tracked.owner && (token !== lease || tracked.holder !== undefined);
 }
 

@@ -7,7 +7,7 @@ import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts
 import { type LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
 
-/** How long one request waits for the lock. This is also how long it takes to notice a node that hangs. */
+/** How long one long poll waits for the lock. This is also how long it takes to notice a node that hangs. */
 const LONG_POLL_MS = 2_000;
 
 export interface LockRequestOptions extends LockOptions {
@@ -17,7 +17,7 @@ export interface LockRequestOptions extends LockOptions {
   readonly retriesDuringOutage: boolean;
 }
 
-/** One call of `lock` or `elect`. If its lease is lost while it waits, it joins the queue again. */
+/** One call of `lock` or `elect`. It waits in the lock's queue under a lease, and rejoins if the lease is lost. */
 export class LockRequest {
   readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
@@ -91,7 +91,7 @@ export class LockRequest {
     return holder;
   }
 
-  /** Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise. */
+  /** Pauses before the next attempt if `error` is transient and this request may keep waiting. Otherwise rethrows. */
   async #pauseOrRethrow(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
     const waitsThroughOutage = this.#options.retriesDuringOutage || this.#contendedLock !== undefined;

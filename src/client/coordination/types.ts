@@ -2,8 +2,8 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Condition, Transaction } from '../../raft/model/transaction.ts';
 
 /**
- * Transactions, leases and locks of the key-value store. Every method may throw the errors of `RaftClient.command`,
- * `unsupported` until the upgrade of an older cluster is finished, and `machine-error` for invalid arguments.
+ * Transactions, leases and locks of the key-value store. Every method may throw the errors of `RaftClient.command`.
+ * It throws `unsupported` until an older cluster has finished its upgrade, and `machine-error` for invalid arguments.
  */
 export interface Coordination {
   /** Changes several keys atomically if all conditions hold, and nothing otherwise. Errors: `lease-lost`. */
@@ -13,7 +13,7 @@ export interface Coordination {
   ): Promise<TransactionResult>;
   /** Creates a lease to which transactions can attach keys, and renews it until it is released or lost. */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Writes a key that lives as long as this client. If it is deleted or its lease is lost, it is written again. */
+  /** Writes a key that lives as long as this client. Rewrites the key if it is deleted or its lease is lost. */
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
    * Acquires a lock, first come first served, and holds it until it is released or lost. A cluster outage does not
@@ -54,13 +54,13 @@ export interface Lease {
    * timer, it is accurate even right after the event loop was blocked.
    */
   remainingMs(): number;
-  /** Releases the lease. Resolves with false if the cluster did not confirm, so it will expire. Never rejects. */
+  /** Releases the lease. Never rejects: false means that the cluster did not confirm, and the lease will expire. */
   release(): Promise<boolean>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface RegisterOptions extends LeaseOptions {
-  /** Gets `lost` for each new reason why the key may be gone, and `written` once it is back. Must not throw. */
+  /** Called with `lost` for each new reason why the key may be gone, and `written` once it is back. Must not throw. */
   onChange?(state: 'lost' | 'written', reason?: Error): void;
 }
 

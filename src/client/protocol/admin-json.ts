@@ -9,7 +9,7 @@ import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/mo
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult, TransferResult, UpgradeResult } from '../../raft/service.ts';
 
-/** Builds the body of `POST /raft/configuration`. `expect` is the required configuration index, or null for any. */
+/** Builds the body of `POST /raft/configuration`. The current configuration must have the index `expect`, if set. */
 export function toMembershipJson(request: MembershipRequest): unknown {
   const { voters, learners, expectIndex, isForced, isDryRun = false } = request;
   return {
@@ -40,7 +40,7 @@ export function parseSetConfigurationRequest(body: Uint8Array): MembershipReques
   return { voters, learners: [], expectIndex: null, isForced: false };
 }
 
-/** Parses the body of `POST /raft/transfer` to the target's id, or to null for the most suitable voter. */
+/** Parses the body of `POST /raft/transfer`. Returns the target's id, or null if the leader is to choose a voter. */
 export function parseTransferRequest(body: Uint8Array): NodeId | null {
   const target = getField(tryParseJsonBytes(body), 'target');
   if (target === null) return null;
@@ -49,7 +49,7 @@ export function parseTransferRequest(body: Uint8Array): NodeId | null {
   return id;
 }
 
-/** Parses a response that contains a log index, such as that to `POST /raft/configuration`. */
+/** Parses a response that contains a log index, such as the response to `POST /raft/configuration`. */
 export function parseIndexResponse(body: Uint8Array): MembershipResult {
   const index = getField(tryParseJsonBytes(body), 'index');
   if (typeof index !== 'number' || !Number.isSafeInteger(index) || index < 0) throw createNotRaftNodeError();

@@ -11,7 +11,7 @@ import type { CommandResult } from '../../raft/service.ts';
 
 const SESSION_HEADERS = [HEADERS.session, HEADERS.sequence, HEADERS.acknowledged, HEADERS.sessionOpened] as const;
 
-/** Builds the headers for `place`: a command's session id and sequence number, with which the cluster detects retries. */
+/** `place` holds a command's session id and sequence number, which the cluster uses to detect retries. */
 export function buildSessionHeaders(place: SessionPlace): Readonly<Record<string, string>> {
   return {
     [HEADERS.session]: place.session,
@@ -101,8 +101,8 @@ export function toCommandOutcomeError(nodeLabel: string, error: RaftError): Raft
 }
 
 /**
- * Returns the error to send to a command's client. If `apply` threw, this unwraps the `machine-error` from its
- * `outcome-unknown`. Otherwise the client would retry the command in vain on every server.
+ * Returns the error to send to a command's client. If `apply` threw, `error` is an `outcome-unknown` caused by a
+ * `machine-error`. Only the cause is sent: the client would retry an `outcome-unknown` in vain on every server.
  */
 export function unwrapMachineError(error: unknown): RaftError {
   const failure = toRaftError(error);

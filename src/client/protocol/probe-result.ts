@@ -23,7 +23,7 @@ export interface NodeProbeFailure {
  * - `silent`: it accepted the connection, but did not respond.
  * - `paused`: its process is on this host, and was stopped by SIGSTOP.
  * - `forbidden`: one side rejects the other's certificate, or this client lacks permission.
- * - `incompatible`: it runs the release with data format 1, which cannot work with this version.
+ * - `incompatible`: it runs our first release (data format 1), which cannot work with this version.
  * - `starting`: it is still starting.
  * - `stranger`: another program listens at its address.
  */

@@ -17,7 +17,7 @@ export function parseReservationRequest(body: Uint8Array): ReservationRequest {
 }
 
 /**
- * Parses the response. `index` is the reservation's log index, or null if it was rejected. In that case, `reserved`
+ * Parses the response. `index` is the reservation's log index. After a rejection, it is null, `reserved`
  * lists the nodes that are already reserved, and `unready` those that are unresponsive or behind.
  */
 export function parseReservationResponse(body: Uint8Array): ReservationResult {

@@ -17,8 +17,8 @@ export type Json<T> = T extends NodeId
 
 /**
  * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
- * meaning. Version 0.1.0 supports only feature level 0, and omits `level` (that of the cluster) and `levelMax` (the
- * highest that the node supports).
+ * meaning. Version 0.1.0 supports only feature level 0, and omits `level` (the cluster's feature level) and `levelMax`
+ * (the highest level that the node supports).
  */
 export interface NodeStatus extends Json<ServiceStatus> {
   readonly clusterId: string;
@@ -77,7 +77,7 @@ export interface WatchHeartbeatLine {
   readonly members: readonly string[];
 }
 
-/** The last line if the node ends the watch: `compacted` if the reader was too slow, or `stopping`. */
+/** The last line if the node closes the watch. Error codes: `compacted` (the reader was too slow), `stopping`. */
 export interface WatchErrorLine extends ErrorBody {
   readonly type: 'error';
 }

@@ -29,7 +29,7 @@ export class ClusterHeal extends BaseCommand {
   }
 }
 
-/** Whether the nodes report their links, and none of them as broken. */
+/** Whether the nodes report their links, and no link is broken. */
 async function areAllLinksUp(cluster: Cluster): Promise<boolean> {
   const overview = await fetchClusterOverview(toTargetCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks?.length === 0;

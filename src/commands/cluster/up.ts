@@ -180,7 +180,7 @@ nodes keep running.`;
   /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
-      // `node` may predate its first start, and only an established node can be reported as removed.
+      // Only a node with data (`established`) counts as removed, and `node` may have been read before it had any.
       const establishedNode = { ...node, established: true };
       const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
       if (row?.removed === true) return this.note(`${node.name} was removed from the cluster, and has stopped.`);

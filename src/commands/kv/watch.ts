@@ -58,6 +58,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
   }
 
   #formatEvent({ type, index, key, value, more }: WatchEvent): string {
+    // `more` means that the next event belongs to the same log entry.
     if (this.jsonEnabled()) return formatJsonLine({ index, type, key, value, more });
     return `${index} ${type} ${escapeLineIfTty(key)}${value === null ? '' : ` ${escapeLineIfTty(value)}`}\n`;
   }

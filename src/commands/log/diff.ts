@@ -41,7 +41,7 @@ common. The command is read-only and works while nodes are writing.`;
   static override flags = {
     entries: Flags.boolean({ description: 'Show every entry from the first difference on.' }),
     ...secretsFlags,
-    // Ignored, but older scripts may pass it. The results hold for any number of voters.
+    // Older scripts may pass this flag. It is ignored, because the results hold for any number of voters.
     voters: integerFlag({ hidden: true, min: 1, max: MEMBERS_MAX }),
     ...dirFlags,
   };
@@ -66,7 +66,7 @@ common. The command is read-only and works while nodes are writing.`;
     const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
     const json = {
-      // Scripts may still read these deprecated JSON keys.
+      // The summary, plus the deprecated keys that scripts may still read.
       ...(await addLegacyDiffKeys(summary, logs)),
       continueWith: recoveryChoice.best ?? null,
       withoutLog: namesWithoutLog,

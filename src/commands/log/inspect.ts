@@ -83,7 +83,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     this.note(describeNoMatch(flags, matchCount));
   }
 
-  /** Maximum length of a preview. `--json` keeps the default (undefined), since `raft log dump` prints full entries. */
+  /** How much of a command a row shows. `--json` keeps the default limit: `raft log dump` is for full entries. */
   get #previewLengthMax(): number | undefined {
     if (this.jsonEnabled()) return undefined;
     return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
@@ -98,7 +98,7 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #printAndFollow(
     location: LogLocation,
     selector: Selector,
-    secrets: SecretMasker,
+    masker: SecretMasker,
     warnIfSecretsShown: () => void,
   ): Promise<void> {
     for await (const event of tailLog(location)) {
@@ -108,8 +108,8 @@ and works while a node is writing: an unfinished write does not count as damage.
         continue;
       }
       const { isShown, shouldStop } = selector.evaluate(event.item);
-      const hasWarned = secrets.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, secrets), this.#previewLengthMax));
+      const hasWarned = masker.hasShownSecret;
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewLengthMax));
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }

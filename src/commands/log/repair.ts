@@ -77,6 +77,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   }
 
   async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
+    // A closed standard output must not interrupt the repair.
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
     const directoryLock =
@@ -118,7 +119,6 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
-  /** Verifies the repaired log and prints the result. */
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
     await withThroughputBar('Checking', async ({ update }) => {

@@ -169,5 +169,5 @@ function formatStateHeading(index: bigint, term: bigint, keyCount: number, prefi
 }
 
 function formatPreview(text: string | Uint8Array): string {
-  return formatCommandPreview(toBytes(text), 200);
+  return formatCommandPreview(toBytes(text), /* charactersMax */ 200);
 }

@@ -54,8 +54,8 @@ The command is read-only and works while a node is writing: an unfinished write 
       }
     });
     const { ok, summary: logSummary, states: databaseReports = [], failure, advice } = verdict;
-    for (const stateFile of databaseReports)
-      this.printResult(toStateFileJson(stateFile), () => renderStateFileReport(stateFile));
+    for (const report of databaseReports)
+      this.printResult(toStateFileJson(report), () => renderStateFileReport(report));
     if (logSummary !== undefined)
       this.printResult(toLogSummaryJson(logSummary, verdict), () => formatLogSummary(logSummary));
     if (failure !== undefined) this.print(failure);

@@ -73,6 +73,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     // The node rejoins as what it was before: a voter or a learner. `joins` stores this in the cluster file.
     const memberKind = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
+    // If `established` stayed true, the empty data directory would count as data loss.
     const resetNode = { ...node, joins: memberKind, established: false };
     const updatedCluster = await editCluster(cluster, async (current) => ({
       ...current,

@@ -205,12 +205,12 @@ if the configuration is inconsistent.`;
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
-      // With `--established`, an empty data directory means data loss, unless the node has yet to join.
+      // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
       blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
     };
     // Imported lazily, because it is slow to load.
     const { runNode } = await import('../../node/run-node.ts');
-    const stopReason = await runNode(options, {
+    const stopError = await runNode(options, {
       signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
       onStarted: ({ url }) => {
@@ -218,11 +218,11 @@ if the configuration is inconsistent.`;
         notifySystemdReady(logger);
       },
     });
-    if (stopReason !== null && stopReason.code !== 'removed') throw stopReason;
+    if (stopError !== null && stopError.code !== 'removed') throw stopError;
     // The node was removed from the cluster, which is not a failure.
-    if (stopReason !== null) {
+    if (stopError !== null) {
       const otherPeers = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
-      logger.info(stopReason.message);
+      logger.info(stopError.message);
       logger.info(`To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`);
     }
     logger.info(`${settings.name} has stopped`);
@@ -230,7 +230,7 @@ if the configuration is inconsistent.`;
     this.exit(0);
   }
 
-  /** Writes to an output file are synchronous, so that the last lines before a crash are not lost. */
+  /** With an output file, the logger writes synchronously, so that the last lines before a crash are not lost. */
   #createLogger(outputFile: string | undefined): Logger {
     return createLineLogger(this.jsonEnabled() ? 'json' : 'text', (line) => {
       if (outputFile === undefined) {

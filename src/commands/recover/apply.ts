@@ -80,8 +80,8 @@ refused.`;
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
     if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
-    // If the ids differ, an interrupted recovery has already written a new cluster id to `cluster.json`. Reuse that
-    // id, because the other nodes expect it.
+    // If `cluster.json` and the survivor have different cluster ids, an interrupted recovery has already written a new
+    // id to the file. Reuse that id, because the other nodes expect it.
     const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
     const clusterId = isRetry ? localCluster.clusterId : randomUUID();
     const survivorUrl = getSurvivorUrl(bestSurvivor);
@@ -104,7 +104,7 @@ refused.`;
   }
 }
 
-/** The best survivor is complete up to index `safeThrough`; some survivor saw commits up to `committedThrough`. */
+/** The best survivor has all committed entries up to `safeThrough`. Entries up to `committedThrough` are committed. */
 function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
   const [{ name, lastIndex }] = survivors;
@@ -133,7 +133,7 @@ async function resetOtherNodes(
     ...current,
     clusterId: newClusterId,
     nodes: current.nodes.map((node) =>
-      // Clearing `established` lets the node start with an empty data directory without that counting as data loss.
+      // Clear `established` (the node has had data), or the empty data directory would count as data loss.
       node.id === survivorIdentity.id ? node : { ...node, joins: 'voter', established: false },
     ),
   }));

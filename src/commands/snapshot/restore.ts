@@ -91,8 +91,8 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.overrideClusterFlags(clusterFlags);
     const targetCluster = await findCluster(clusterFlags);
     const snapshot = await loadSnapshot().catch((error: unknown) => {
-      // This error suggests `--machine FILE`, which would not help: `--prefix` works only with the key-value store.
-      // Continue with the snapshot, so that `compareKeys` rejects it with a more accurate error.
+      // `MachineNeededError` suggests `--machine FILE`, which would not help: `--prefix` needs the key-value store.
+      // Continue with the error's snapshot, so that `compareKeys` rejects it with a more accurate error.
       if (error instanceof MachineNeededError) return error.snapshot;
       throw error;
     });

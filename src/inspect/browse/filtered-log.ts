@@ -33,7 +33,7 @@ export class FilteredLog implements RowLookup {
   #scannedTo: number;
   /** The end of the range that the latest scan has read. It can exceed `#scannedTo` until `applyScan` is called. */
   #pendingScannedTo: number;
-  /** How often the full log has dropped rows that were already scanned. Each time invalidates a running scan. */
+  /** Counts the truncations of the full log that dropped scanned rows. A truncation invalidates a running scan. */
   #truncationCount = 0;
   readonly #damagedPositions = new Set<number>();
   readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
@@ -62,7 +62,7 @@ export class FilteredLog implements RowLookup {
     return this.#scannedFrom === 0 && this.#scannedTo === this.#fullLog.rowCount;
   }
 
-  /** Scans further rows in both directions for about `limitMs`. Throws the same errors as `findNearestMatch`. */
+  /** Scans more rows in both directions for about `limitMs`. Throws if the pattern is too slow or a read fails. */
   async scan(limitMs: number): Promise<FilterScanResult> {
     const [deadlineMs, truncationCount] = [performance.now() + limitMs, this.#truncationCount];
     let [from, to] = [this.#scannedFrom, this.#scannedTo];

@@ -41,7 +41,7 @@ export async function findRowByTime(
   signal: AbortSignal,
 ): Promise<TimeMatch | undefined> {
   const estimatedTimes = await createLogSource(location).estimateTimes();
-  // Only logs without entry timestamps have estimates. These rest on "hints": the few times that such a log reveals.
+  // Times are estimated only if most entries lack one, as in etcd. The few timestamps in such a log are "hints".
   if (estimatedTimes === undefined) {
     const probeEnd = Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX);
     const selectedTime = await findFirstTimestampedRow(log, fromRow, probeEnd, signal);

@@ -114,7 +114,7 @@ export class LogIndexer implements Indexer {
   ): Promise<boolean> {
     const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // The log must reach the commit hint. Ignore an unreadable hint here, because `raft log verify` reports it.
+    // A log that ends before the commit hint has lost entries. Ignore an unreadable hint: `raft log verify` reports it.
     const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
@@ -178,7 +178,7 @@ export class LogIndexer implements Indexer {
     return requirePresent(this.#location.segments[this.#segmentNumber], 'the segment that is indexed');
   }
 
-  /** Lists the segment files again, and starts over if one that was already indexed is gone. */
+  /** Lists the segment files again, and starts over if an already indexed segment is gone. */
   async #refreshSegments(): Promise<void> {
     if (this.#location.kind === 'file') return;
     const [first, ...later] = await listSegmentsFrom(this.#location.segments[0]);

@@ -45,7 +45,7 @@ const LENGTH_PREFIX_BYTES_MAX = 32;
 /** The longest preview in a row. No terminal is wider. */
 export const ROW_PREVIEW_CHARACTERS_MAX = 400;
 
-/** Skips damaged rows. Errors: `not-permitted`, `disk-failed`. */
+/** Reads what the list shows for each entry. Skips damaged rows. Errors: `not-permitted`, `disk-failed`. */
 export async function readRowContents(
   rows: readonly IndexedRow[],
   secrets: SecretMasker,
@@ -130,7 +130,7 @@ export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedE
   return { command: bytes.subarray(FRAME_HEADER_BYTES), size: header.size, crc: header.crc };
 }
 
-/** Returns the bytes of a row with the command of `original` replaced by that of `replacement`. */
+/** Replaces the command in the bytes of a row. `original.command` must be a view of `bytes`. */
 export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacement: RowEntry): Uint8Array {
   if (original.command === replacement.command) return bytes;
   const commandOffset = original.command.byteOffset - bytes.byteOffset;

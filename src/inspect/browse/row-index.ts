@@ -1,6 +1,5 @@
-// The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0. A
-// native log was written by this project, a foreign one by etcd, Consul, Nomad or Vault. The "selection" is the user's
-// filter flags: an entry that they exclude is skipped, and gets no row.
+// The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0.
+// The "selection" is the user's filter flags. An entry that the selection excludes is skipped, and gets no row.
 
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
@@ -58,7 +57,7 @@ interface DamagedRow {
   readonly problem: Problem;
 }
 
-/** The location of every entry and damaged range in a log. An entry takes 16 bytes: its command stays on disk. */
+/** Locates every entry and damaged range in a log. An entry takes 16 bytes of memory: its command stays on disk. */
 export class RowIndex {
   readonly #offsets = createNumberColumn();
   /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
@@ -94,7 +93,6 @@ export class RowIndex {
     return this.entryCount + this.#skippedCount;
   }
 
-  /** The number of entries that the selection skipped. */
   get skippedCount(): number {
     return this.#skippedCount;
   }
@@ -170,7 +168,7 @@ export class RowIndex {
     this.#lastOffset = rowCount === 0 ? 0 : this.#offsets.at(rowCount - 1);
   }
 
-  /** Converts a row number to its number in the unfiltered log. The two differ only in `FilteredLog`. */
+  /** Converts a row number to that in the unfiltered log. Only `FilteredLog`, which hides rows, changes the number. */
   toUnfilteredRow(row: number): number {
     return row;
   }

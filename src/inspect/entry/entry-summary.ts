@@ -1,5 +1,3 @@
-// A `foreign` entry comes from etcd, Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
-
 import { assertNever } from '../../lib/assert.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
@@ -24,7 +22,7 @@ export function formatEntrySummary(payload: AnyPayload, charactersMax: number): 
   return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
-/** Lists the texts that `--grep` and searches match, each separately. */
+/** Lists the texts of an entry that `--grep` and searches look in. A match cannot span two of them. */
 export function listSearchableTexts(payload: AnyPayload): readonly string[] {
   return [getLossyPayloadText(payload), ...listSummaryTexts(payload)];
 }

@@ -32,7 +32,6 @@ export type DumpRow = DumpEntry | DumpDamage;
 /** A line of `raft log inspect`. */
 export type InspectRow = InspectEntry | InspectDamage;
 
-/** The fields that both commands print for an entry. */
 interface EntryFields {
   readonly offset: number;
   readonly index: string;
@@ -42,7 +41,7 @@ interface EntryFields {
   readonly kind: PayloadKind;
   /** The leader's clock in UTC, for the kinds `noop` and `session`. */
   readonly time?: string;
-  /** Set if a selection by time has estimated `time`: it is `exact`, `about` right, or a lower bound (`after`). */
+  /** Set if `time` was inferred for a time filter: `exact`, approximate (`about`), or a lower bound (`after`). */
   readonly timeIs?: TimeHint['precision'];
   /** The client that sent the command, if its certificate or token has a name. */
   readonly caller?: string;

@@ -21,7 +21,7 @@ export class OverwriteTracker {
     this.#lastIndex = index;
   }
 
-  /** Whether the first rewind after `position` goes back to `index` or lower, and so replaces that entry. */
+  /** Whether the entry at `position` was replaced: the next rewind goes back to its `index` or lower. */
   isOverwritten(position: number, index: bigint): boolean {
     const nextRewindNumber = findPartitionPoint(
       this.#rewinds.length,

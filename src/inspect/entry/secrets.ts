@@ -4,8 +4,8 @@ import type { SegmentFile } from '../source/locate.ts';
 import { type EntryContent, SECRET_MASK } from '../systems/foreign-entry.ts';
 
 /**
- * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in the logs of
- * other systems, such as etcd, whose `format.maskSecrets` returns the same object for an entry without secrets.
+ * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in foreign logs,
+ * the ones with a `format`. `format.maskSecrets` returns its argument itself if the entry has no secrets.
  */
 export class SecretMasker {
   readonly isMaskingOn: boolean;

@@ -111,14 +111,14 @@ export class Selection {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
-    // `--where` is evaluated once for each key that the entry changes. The kind and payload are the same for all.
-    const [firstSet, ...otherSets] = WhereVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
-    if (firstSet === undefined) return false;
-    if (this.#kinds?.includes(firstSet.kind) === false) return false;
+    // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
+    const [firstVars, ...otherVars] = WhereVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
+    if (firstVars === undefined) return false;
+    if (this.#kinds?.includes(firstVars.kind) === false) return false;
     const grep = this.#grepPattern;
-    if (grep !== undefined && !listSearchableTexts(firstSet.payload).some((text) => grep.test(text))) return false;
+    if (grep !== undefined && !listSearchableTexts(firstVars.payload).some((text) => grep.test(text))) return false;
     const where = this.#whereCondition;
-    return where === undefined || [firstSet, ...otherSets].some((each) => where.evaluate(each));
+    return where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
   }
 
   #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
@@ -147,11 +147,11 @@ export class Selection {
 /**
  * Applies a selection to the items of a log, in order. All damage in the index range is selected so that it is not
  * overlooked; it counts as having the index of the preceding entry. Reading stops at the first entry after the range.
- * When tailing a log, it stops at the last entry of the range, because the next one may never arrive.
+ * When following a log, it stops at the last entry of the range, because the next one may never arrive.
  */
 export class Selector {
   readonly #selection: Selection;
-  readonly #isTailing: boolean;
+  readonly #isFollowing: boolean;
   /** True for etcd's log, which is never truncated: a new leader appends the same indexes again. */
   readonly #canIndexesRepeat: boolean;
   /** The latest timestamp so far, which an entry without one inherits. */
@@ -165,7 +165,7 @@ export class Selector {
   ) {
     this.#selection = selection;
     this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
-    this.#isTailing = isFollowing;
+    this.#isFollowing = isFollowing;
   }
 
   evaluate(item: LogItem): SelectorDecision {
@@ -178,7 +178,7 @@ export class Selector {
     const isInRange = this.#currentIndex >= fromIndex;
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
     const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
-    return { isShown, shouldStop: isLastOfRange && this.#isTailing && !this.#canIndexesRepeat };
+    return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
   }
 }
 

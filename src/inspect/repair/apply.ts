@@ -30,9 +30,9 @@ export interface RepairedFile {
 /**
  * Executes a repairable plan. The caller must hold the lock of the data directory.
  *
- * If entries may be lost, it first records that the node must abstain: it starts no election until it has them again.
- * It then hard-links each original file to a backup name and replaces the file atomically. After a crash, either the
- * log is repaired or a node still refuses to start on it.
+ * If entries may be lost, the repair first records that the node must start no election until it has them again. The
+ * repair then hard-links each original file to a backup name and replaces the file atomically. After a crash, either
+ * the log is repaired or a node still refuses to start on it.
  *
  * Throws `disk-full`, `disk-failed`, `not-permitted` or `damaged`.
  */
@@ -186,10 +186,7 @@ async function createBackupLink(path: string): Promise<string> {
   }
 }
 
-/**
- * Records in the node's hard state that it must start no election until it has all entries up to `lastLostIndex`
- * again (`abstainThrough`, see docs/FORMAT.md).
- */
+/** Records in the hard state that the node must start no election until it has regained `lastLostIndex`. */
 async function recordAbstention(directory: string, lastLostIndex: bigint): Promise<void> {
   const path = join(directory, 'state');
   const state = decodeHardState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));

@@ -3,7 +3,7 @@ import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { EntryFingerprint } from './survey.ts';
 
-/** Another node's log, from which a repair copies entries. It is read once, so request indexes in ascending order. */
+/** Another node's log, from which a repair copies entries. It is read once, so indexes must only increase. */
 export class Donor {
   readonly #cursor: LogCursor;
 
@@ -35,7 +35,7 @@ export class Donor {
     return true;
   }
 
-  /** Reads the rest of the log. Returns an index that occurs twice, which means that the log is damaged, or undefined. */
+  /** Reads the rest of the log, and returns an index that occurs twice, if any. Such a log is damaged. */
   async findRepeatedIndex(): Promise<bigint | undefined> {
     while (this.#cursor.current !== undefined) await this.#cursor.advance();
     return this.#cursor.repeatedIndex;

@@ -42,7 +42,7 @@ export type LogPiece =
   | { readonly type: 'donor'; readonly segment: SegmentFile; readonly from: bigint; readonly to: bigint };
 
 export interface RepairPlan {
-  /** The valid and damaged parts of the log. */
+  /** The result of scanning the log: its valid ranges, junk and holes. */
   readonly survey: LogSurvey;
   /** `whole`: the log needs no repair. `refused`: no repair is safe. */
   readonly verdict: 'whole' | 'repairable' | 'refused';
@@ -50,6 +50,7 @@ export interface RepairPlan {
   /** What to try instead, one line each. */
   readonly suggestions: readonly string[];
   readonly actions: readonly RepairAction[];
+  /** The contents of the repaired log, in order. */
   readonly pieces: readonly LogPiece[];
   /** The highest index that may be lost, if any. The node must not campaign until it has that entry again. */
   readonly abstainThrough: bigint | undefined;
@@ -141,7 +142,7 @@ class RepairPlanner {
     this.#actions.push({ type: 'drop', segment, offset, length, why });
   }
 
-  /** Finds a piece that would prevent a start: it is out of order, or contradicts the index in its segment's name. */
+  /** Finds a piece that a node would reject at startup: out of order, or at odds with its segment's file name. */
   #findMisplacedPiece(): LogPiece | undefined {
     const { segments } = this.#survey.location;
     let previousSegmentNumber = -1;

@@ -8,6 +8,7 @@ import type { RepairAction, RepairPlan } from './plan.ts';
 export interface PlanReport {
   readonly type: 'plan';
   readonly log: string;
+  /** `whole` means that the log needs no repair. */
   readonly verdict: RepairPlan['verdict'];
   readonly refusal: string | null;
   /** What to try instead, one line each. */
@@ -50,7 +51,7 @@ function toActionReport(action: RepairAction): ActionReport {
 /** Yields the entries and damaged regions that a repair would lose, in order. */
 export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
-  // A loss starts at the last action: a truncation, or a fill at the end of the log that may not restore everything.
+  // Only the last action can lose entries: it truncates the log, or refills the log's end and may not restore it all.
   const lastAction = plan.abstainThrough === undefined ? undefined : actions.at(-1);
   if (lastAction === undefined) return;
   const lastRefilledIndex = lastAction.type === 'fill' ? lastAction.to : 0n;

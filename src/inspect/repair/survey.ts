@@ -72,7 +72,7 @@ export interface LogSurvey {
   readonly hasStoppedEarly: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
-  /** The first index at which the log jumps backward, if any. From there on, any entry may be stale. */
+  /** The index to which the log first jumps back, if it does. Any entry from this index on may be stale. */
   readonly repeatedIndex: bigint | undefined;
   readonly hasNoEntries: boolean;
 }
@@ -111,8 +111,8 @@ class Surveyor {
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
     this.#hasFatalDamage ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // A problem of length 0 concerns the order of frames, which `addEntry` checks. Keep only a gap directly after the
-    // last valid entry: if no entry follows, `addEntry` cannot notice it.
+    // Skip problems of length 0: they concern the order of frames, which `addEntry` checks itself. The exception is
+    // a gap directly after the last valid entry, because `addEntry` cannot notice that gap if no entry follows.
     const isMissingAtEnd = kind === 'index-gap' && index === this.#nextExpectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
     // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.

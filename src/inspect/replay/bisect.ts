@@ -183,7 +183,7 @@ function toStateView(value: unknown): unknown {
   if (Number.isSafeInteger(value)) return BigInt(Number(value));
   if (!isObjectOrArray(value) || value instanceof Date || value instanceof Uint8Array) return value;
   if (value instanceof Map || value instanceof Set) return toCollectionView(value);
-  // Copy a frozen object: JavaScript forbids a proxy to return other values than its frozen target has.
+  // Copy a frozen object: a proxy of a frozen target must return the target's own values, not views.
   const target = !Object.isFrozen(value) ? value : Array.isArray(value) ? [...value] : { ...value };
   return new Proxy(target, {
     get: (_, key) => (key === 'length' && Array.isArray(value) ? value.length : toStateView(Reflect.get(value, key))),

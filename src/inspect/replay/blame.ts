@@ -13,7 +13,7 @@ export interface KeyHistory {
   readonly changes: AsyncIterable<KeyChange>;
   /** Call this after reading `changes`. Returns the last known state, even if it predates the log. */
   getFinalState(): KeyStateItem | undefined;
-  /** Lists the holders, at the end of the log, of the lock with the same name as the key. */
+  /** If a lock has the same name as the key, lists its holders at the end of the log. */
   listHeldLocks(): readonly LockChange[];
 }
 
@@ -22,7 +22,10 @@ export interface KeyHistoryOptions extends ReplayReadOptions {
   readonly secrets?: SecretMasker | undefined;
 }
 
-/** Streams the changes of a key or lock. If later entries can revise a change, the entire log is read first. */
+/**
+ * Streams the changes of a key or lock. A foreign log is read to its end first, because a later entry can alter the
+ * time, revision or masking of an earlier change.
+ */
 export async function readKeyHistory(
   source: ReplaySource,
   key: string,

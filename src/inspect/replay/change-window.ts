@@ -21,7 +21,7 @@ export interface RecordedChange<Item> {
   readonly valueBytes: number;
   /** Whether the change was attempted but rejected. A rejected change never counts as a previous or next change. */
   readonly isRefused?: boolean;
-  /** Whether the change affects `key`. Set only for range changes, which can affect keys that no entry has named. */
+  /** Set only for a change of a key range, which can affect keys that no entry names. Tests if `key` is in range. */
   readonly coversKey?: ((key: string) => boolean) | undefined;
 }
 
@@ -116,7 +116,7 @@ export class ChangeWindow<Item> {
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
 
-  /** Returns the key's latest accepted change. Undefined if it is past the window, where later ones are not kept. */
+  /** Returns the key's latest accepted change. Undefined if that is past the window: a later one may be missing. */
   findLatest(key: string): Item | undefined {
     let link = this.#latestByKey.get(key);
     while (link?.isRefused) link = link.previous;
@@ -127,7 +127,7 @@ export class ChangeWindow<Item> {
     return change !== undefined && this.#lastIndex !== undefined && change.index > this.#lastIndex;
   }
 
-  /** Makes the oldest change its key's last change before the window. Returns false if the window has no other. */
+  /** Moves the oldest change out of the window, to just before it. Returns false if only one change is left. */
   #dropOldestChange(): boolean {
     const link = this.#windowChanges[this.#droppedCount];
     if (link === undefined || this.#droppedCount === this.#windowChanges.length - 1) return false;

@@ -118,7 +118,7 @@ export class KeyHistoryLoader {
     this.#cachedQuery = undefined;
   }
 
-  /** Reads on until the latest query is answered and the changes after its entry have reached their memory limit. */
+  /** Reads until the latest query is answered, then reads ahead for later queries until the change window is full. */
   #resumePass(pass: LogPass): void {
     void pass.backgroundRun.resume({
       needsMoreSteps: () =>
@@ -148,7 +148,7 @@ function describeFailure({ code, message }: RaftError): string {
   return code === 'damaged' ? 'What it changed is unknown, because the log before it is damaged.' : message;
 }
 
-/** One pass over the log from its start. It keeps the changes near one entry, in the part that it has read so far. */
+/** One pass over the log from its start. Its `ChangeWindow` keeps the changes near the queried entry. */
 class LogPass {
   readonly backgroundRun = new BackgroundRun((signal) => this.#read(signal));
   /** The only key that this pass tracks, to save memory; undefined if it tracks all keys. */

@@ -5,7 +5,7 @@ import type { LogIndex } from '../../raft/model/brands.ts';
 export interface KeyState {
   readonly index: bigint;
   readonly term: bigint;
-  /** The items, sorted by key. Keys that were not requested may lack their value. */
+  /** The items, sorted by key. A value that the caller did not request may be only a fingerprint. */
   readonly items: Iterable<KeyStateItem>;
   /** A caveat for the user about the requested time. */
   readonly note?: string | undefined;

@@ -42,9 +42,10 @@ export class LockChangeTracker {
     const table = this.#leaseTable;
     if (table.hash === this.#lastTableHash) return undefined;
     this.#lastTableHash = table.hash;
-    // An entry's index is both the id of a lease that it grants and the fencing token of a lock that it hands out.
+    // A new lease's id and a new lock holder's fencing token are both the index of the entry that created them.
     const leaseId = getCommandLease() ?? index;
     const released = table.leases.has(leaseId) ? undefined : this.#holdersByLease.get(leaseId);
+    // A lease's `claim` names the lock that the lease holds or waits for.
     const lockName = released?.name ?? table.leases.get(index)?.claim?.lock;
     if (lockName === undefined) return undefined;
     const before = released?.holder;

@@ -54,7 +54,7 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
   readonly startPosition: Position;
   /** The values at `startPosition`, for the goal `changes`. Copy them before reading the first batch. */
   readonly startValues?: ReadonlyMap<string, string>;
-  /** A caveat about the time that was requested, as a sentence. */
+  /** A sentence for the user, with a caveat about the time in `StateRequest.at`. */
   readonly note?: string | undefined;
   /** The gaps that have been found so far. */
   readonly gaps: ReplayGaps;
@@ -85,7 +85,7 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: Effect;
-  /** With `needsRestoredItems`: the whole state before this entry, if it was just loaded from a snapshot or database. */
+  /** With `needsRestoredItems`: all keys before this entry, if they were just loaded from a snapshot or database. */
   readonly restored?: readonly KeyStateItem[] | undefined;
 }
 
@@ -98,7 +98,7 @@ export interface EntryEffect {
 export interface EntryChange
   extends Partial<Pick<ForeignChange, 'isSecret' | 'isOutcomeUnknown' | 'assumption' | 'describe'>> {
   readonly key: string;
-  /** The previous value; null if the key did not exist, or if the entry that wrote it is gone. */
+  /** The previous value; null if the key did not exist, or if the log no longer has the entry that wrote it. */
   readonly before: Uint8Array | string | null;
   readonly after: Uint8Array | string | null;
 }

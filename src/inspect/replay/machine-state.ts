@@ -11,7 +11,7 @@ import { startBoundedReplay } from './replay-to-time.ts';
 /** The state of a defined machine as tagged JSON. Other machines have at most a hash. */
 export type MachineState = { readonly state: unknown } | { readonly hash: number | null };
 
-/** An array or object whose line would be longer than this is split over several, to fit the inspector's pane. */
+/** An array or object that exceeds this length is split over several lines, to fit the inspector's pane. */
 const LINE_CHARACTERS_MAX = 48;
 
 /** Replays a log up to an index or a time. Errors: `usage`, `configuration`, `unsupported`, `damaged`. */

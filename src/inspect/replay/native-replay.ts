@@ -14,7 +14,7 @@ import { startBoundedReplay } from './replay-to-time.ts';
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
 const BATCH_ENTRIES_MAX = 256;
 
-/** Starts a replay, which fails if entries are missing. Errors: see `startReplay` and `startReplayToTime`. */
+/** Unlike a foreign replay, this one fails at a gap in the log. Errors: see `startReplay` and `startReplayToTime`. */
 export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,

@@ -33,7 +33,7 @@ export async function startReplayToTime(
   { machine, ...options }: Omit<ReplayOptions & ReplayStartOptions, 'at'> = {},
 ): Promise<BoundedReplay> {
   const search = await searchLogByTime(location, time, options);
-  const stopIndex = search.findIndex('--at') ?? 0n;
+  const stopIndex = search.findIndex(/* suggestedIndexFlag */ '--at') ?? 0n;
   const { lastTimestampedIndex } = search;
   const replay = await startReplay(location, { at: stopIndex, machine });
   const timeCaveat =

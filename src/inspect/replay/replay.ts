@@ -127,7 +127,7 @@ export class Replay {
     const level = getEntryFeatureLevel(payload, this.#featureLevel);
     switch (payload.kind) {
       case 'noop':
-        // Data format 1 has other session rules. The format can change only with a new leader, and so at a no-op.
+        // Data format 1 has different session rules. Only a new leader changes the format, and it starts with a no-op.
         this.#sessionMachine.switchSessionRules(index, level);
         return NO_EFFECT;
       case 'level':
@@ -219,7 +219,7 @@ async function loadStartSnapshot(location: LogLocation, at: bigint | undefined):
 
 /**
  * Applies the entries after `replay.startIndex`, yielding after each one. Errors: `damaged` if an entry is damaged or
- * missing; `unsupported` if the log starts later, so that the preceding state is unknown.
+ * missing; `unsupported` if the log starts after the first entry to apply.
  */
 export function replayLog(
   location: LogLocation,

@@ -42,7 +42,7 @@ interface ReplayFailure {
 /** The state of one replay of the log from its first entry. */
 interface ReplayRun {
   readonly keyState: UndoableState;
-  /** The lock holders, stored as display text with one key per lock slot. */
+  /** The lock holders as display text, with one key per slot. A lock that allows N holders has N slots. */
   readonly lockState: UndoableState;
   /** The terms of the applied entries, by index. */
   readonly terms: RunLengthColumn;
@@ -61,8 +61,8 @@ interface ReplayRun {
 
 /**
  * Provides the key-value state after any entry of a log, by replaying the log in the background. A request for a
- * later entry continues the replay; one for an earlier entry undoes recent changes. The replay restarts if too few
- * changes are retained, or if the node has truncated its log. The commands of other machines cannot be undone.
+ * later entry continues the replay; one for an earlier entry undoes recent changes. The replay restarts if the undo
+ * history is too short or the node has truncated its log. With another state machine, going back always restarts it.
  */
 export class StateTimeline {
   readonly #location: LogLocation;
@@ -158,7 +158,7 @@ export class StateTimeline {
     this.#run = this.#createRun();
   }
 
-  /** Applies entries up to `#targetIndex`. The steps end only if the node truncates its log, which forces a restart. */
+  /** Applies entries up to `#targetIndex`. A step is `done` only if the log was truncated, which forces a restart. */
   #resumeReplay(run: ReplayRun): void {
     void run.backgroundRun.resume({
       needsMoreSteps: () => run.appliedIndex < this.#targetIndex,
@@ -183,7 +183,7 @@ async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): 
   }
 }
 
-/** Whether the replay applied this index with another term, so a new leader has truncated the log (§5.3). */
+/** Whether the replay applied this index with another term. If so, a new leader has overwritten the entry (§5.3). */
 function hasConflictingEntry({ terms, startIndex, appliedIndex }: ReplayRun, index: bigint, term: bigint): boolean {
   return index > startIndex && index <= appliedIndex && terms.findValue(Number(index)) !== term;
 }
@@ -194,7 +194,7 @@ function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boole
   return !isPermanentLogError(failure.error);
 }
 
-/** Whether the machine may hold changes from after `index`. A command that failed may have been partly applied. */
+/** Whether the machine may hold changes from after `index`. If the next command failed, it may be partly applied. */
 function isStateBeyond({ appliedIndex, failure }: ReplayRun, index: bigint): boolean {
   return index < appliedIndex || (index === appliedIndex && failure !== undefined);
 }

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 
 /**
  * Finds the index that a log had reached at a given time: the index just before the first entry with a later
- * timestamp. Entries carry the leader's clock; one without a timestamp inherits that of the preceding entry.
+ * timestamp. Timestamps come from the leader's clock. An entry without one has the time of the preceding entry.
  * Native logs and backups share this search. Foreign logs use `LogTimes`, because their times may be estimates.
  */
 export class TimeSearch {
@@ -22,7 +22,7 @@ export class TimeSearch {
     return this.#isPastTarget;
   }
 
-  /** Continues after a snapshot. If `timeMs` falls among the missing entries before it, no index is recorded. */
+  /** Skips the entries that a snapshot replaces. If `timeMs` falls among them, no index is recorded. */
   resumeAfterSnapshot(snapshotTimeMs: number): void {
     this.#isPastTarget = snapshotTimeMs > this.timeMs;
   }

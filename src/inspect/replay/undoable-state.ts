@@ -44,7 +44,7 @@ export class UndoableState {
   readonly #undoRecords: UndoRecord[] = [];
   /** The number of applied changes in `#undoRecords`. The later ones have been undone. */
   #appliedCount = 0;
-  /** The number of changes at the front of `#undoRecords` that are dropped. They are removed from the array in bulk. */
+  /** How many of the first `#undoRecords` exceed the limits and can no longer be undone. They are removed in bulk. */
   #droppedCount = 0;
   #changesBytes = 0;
   #stateBytes = 0;

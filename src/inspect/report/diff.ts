@@ -30,7 +30,7 @@ export interface DiffEntry {
   readonly ended: readonly string[];
   /** Logs that are damaged at this index, or start after it. */
   readonly unreadable: readonly string[];
-  /** Whether two versions have the same term or are both committed, which means a damaged log or another cluster. */
+  /** Whether two versions have the same term or are both committed. If so, a log is damaged or from another cluster. */
   readonly isConflict: boolean;
 }
 
@@ -83,7 +83,7 @@ export interface DiffSummary {
   readonly newest: readonly string[];
 }
 
-/** Compares the logs of a cluster. Yields an entry for each index from the first difference on, and returns a summary. */
+/** Compares a cluster's logs. Yields an entry for each index from the first difference on, and returns a summary. */
 export async function* diffLogs(
   logs: readonly NamedLog[],
   { secrets }: Pick<OutputRowOptions, 'secrets'> = {},
@@ -111,7 +111,7 @@ export function isNothingCompared({ logs, divergeAt, agreeThrough }: DiffSummary
 
 interface EntryVersion {
   readonly frame: LogEntry;
-  /** Each server writes its own bootstrap entries, so their content is not compared, only their term. */
+  /** Whether the entry bootstraps the cluster. Each server writes such entries itself, so only terms are compared. */
   readonly isBootstrapEntry: boolean;
   /** The cursors of the logs that have this version. */
   readonly cursors: LogCursor[];

@@ -38,18 +38,18 @@ export const EXPORT_COLUMNS = [
   ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller'] as const),
 ] as const satisfies readonly (keyof ExportRow)[];
 
-export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
-  const values = new WhereVariables(frame);
+export function toExportRow(entry: LogEntry, segmentName: string): ExportRow {
+  const values = new WhereVariables(entry);
   const { payload } = values;
   const timeMs = getPayloadTimeMs(payload);
   const hasOperation = values.op !== '';
   const isSessionCommand = payload.kind === 'session';
   return {
-    index: frame.index,
-    term: frame.term,
+    index: entry.index,
+    term: entry.term,
     segment: segmentName,
-    offset: frame.offset,
-    size: getCommandSize(frame),
+    offset: entry.offset,
+    size: getCommandSize(entry),
     kind: getPayloadKind(payload),
     session: isSessionCommand ? values.session : null,
     sequence: isSessionCommand ? values.sequence : null,
@@ -57,9 +57,9 @@ export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
     key: hasOperation && values.key !== '' ? values.key : null,
     value: values.writtenValue,
     text: findPayloadText(payload) ?? null,
-    command: frame.command,
+    command: entry.command,
     expect: values.expectedValue,
     time: timeMs === undefined ? null : new Date(timeMs),
-    caller: findEntryCaller(frame) ?? null,
+    caller: findEntryCaller(entry) ?? null,
   };
 }

@@ -14,7 +14,7 @@ export interface ExportCounters {
   entries: number;
   /** The number of damaged regions that were skipped. */
   problems: number;
-  /** Entries such as no-ops, which peterbourgon/raft would apply as commands. Counted by `exportPeterbourgonLog`. */
+  /** Counted only by `exportPeterbourgonLog`: entries such as no-ops, which that library would apply as commands. */
   nonCommands: number;
 }
 

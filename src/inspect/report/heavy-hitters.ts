@@ -18,8 +18,8 @@ export interface HeavyHitter extends Tally {
 
 /**
  * Finds the names (such as keys) that account for the most bytes, in bounded memory, with the algorithm of Misra and
- * Gries (1982). If there are too many names, the median is subtracted from all counters and the lighter half is
- * evicted. Counts are exact until the first eviction, and lower bounds after it.
+ * Gries (1982). If there are too many names, the median weight is subtracted from all counters, and those that reach
+ * 0 are evicted. Counts are exact until the first eviction, and lower bounds after it.
  */
 export class HeavyHitters {
   readonly #namesMax: number;

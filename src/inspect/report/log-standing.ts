@@ -30,18 +30,18 @@ export interface LogStanding {
   readonly standing: 'newest' | 'behind' | 'diverged' | 'unknown';
   /** The last index up to which this log matches the newest log; null if there is none. */
   readonly agreesThrough: string | null;
-  /** The entries that the newest log lacks; null unless this log has diverged. */
+  /** Null unless this log has diverged. */
   readonly deposed: DeposedEntries | null;
 }
 
 export const UNKNOWN_STANDING: LogStanding = { standing: 'unknown', agreesThrough: null, deposed: null };
 
-/** Entries from leaders that were deposed before they replicated them to the newest log. */
+/** Entries that the newest log lacks, because their leader was deposed before it had replicated them there. */
 export interface DeposedEntries {
   readonly from: string;
   readonly to: string;
   readonly terms: readonly string[];
-  /** Whether different entries are known to be committed at these indexes. False means that the logs do not show it. */
+  /** Whether different entries are known to be committed at these indexes. False means unknown. */
   readonly isReplaced: boolean;
 }
 

@@ -1,5 +1,5 @@
 // Chooses the data from which to recover a cluster that has lost a majority: a server's log, or a "saved state" (a
-// snapshot or database next to a log). A foreign system is etcd, Consul, Nomad or Vault.
+// snapshot or database next to a log).
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -90,7 +90,7 @@ function pickNewerSavedState(
     : current;
 }
 
-/** Finds a restorable state in a server's directory whose log is missing. */
+/** Finds a restorable saved state in the data directory of a server whose log is missing. */
 async function findOrphanedSavedState(path: string): Promise<RestorableState | undefined> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   return await missingLogCase?.findRestorable?.(createServerFiles(join(path, dirname(missingLogCase.file))));
@@ -116,6 +116,7 @@ export async function verifyNamedLog(
   }
 }
 
+/** If the recovery discards the entries beyond a server's commit index, the higher commit index wins. */
 function isBetterCandidate(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
   if (discardsUncommitted && one.commitIndex !== other.commitIndex) return one.commitIndex > other.commitIndex;
   return one.hasNewestEntry === other.hasNewestEntry

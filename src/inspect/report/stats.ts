@@ -41,7 +41,7 @@ export interface LogStats {
   readonly terms: readonly TermStats[];
   /** The number of further terms that `terms` omits. */
   readonly termsLeftOut: number;
-  /** The terms between the first and the last term that have no entries. */
+  /** The terms without entries, between the first and the last term of the log. */
   readonly emptyTerms: readonly TermRange[];
   readonly kinds: readonly KindStats[];
   /** A histogram of command sizes, with power-of-two buckets. */
@@ -115,7 +115,7 @@ export async function computeLogStats(
   location: LogLocation,
   options: OutputRowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
-  // Read without masking: only the largest entries are printed, and the collector masks those.
+  // Read without masking secrets: only the largest entries are printed, and the collector masks those.
   const { secrets: _, ...readOptions } = options;
   const collector = new StatsCollector(options);
   const extractWrites = await createLogSource(location).createWritesExtractor();
@@ -164,10 +164,10 @@ class StatsCollector {
     this.#options = options;
   }
 
-  add(frame: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
-    const { index, term } = frame;
-    const commandBytes = getCommandSize(frame);
-    const bytesOnDisk = getEntrySizeOnDisk(frame);
+  add(entry: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
+    const { index, term } = entry;
+    const commandBytes = getCommandSize(entry);
+    const bytesOnDisk = getEntrySizeOnDisk(entry);
     this.#entryCount++;
     this.#totalBytes += bytesOnDisk;
     addToTally(this.#talliesByKind, kind, bytesOnDisk);
@@ -183,8 +183,8 @@ class StatsCollector {
       if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);
       if (isRead !== true) this.#heaviestKeys.add(key, bytesOnDisk, valueBytes);
     }
-    this.#countTerm(frame, bytesOnDisk);
-    this.#trackLargest(frame, segment);
+    this.#countTerm(entry, bytesOnDisk);
+    this.#trackLargest(entry, segment);
     this.#last = { index, term };
     this.#first ??= this.#last;
   }
@@ -258,11 +258,11 @@ class StatsCollector {
     else this.#omittedTermCount++;
   }
 
-  #trackLargest(frame: LogEntry, segment: SegmentFile): void {
+  #trackLargest(entry: LogEntry, segment: SegmentFile): void {
     const smallestListed = this.#largestEntries[STATS_LARGEST_MAX - 1];
-    if (smallestListed !== undefined && getCommandSize(frame) <= smallestListed.size) return;
-    const maskedFrame = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
-    this.#largestEntries = [...this.#largestEntries, toLargeEntry(maskedFrame)]
+    if (smallestListed !== undefined && getCommandSize(entry) <= smallestListed.size) return;
+    const maskedEntry = this.#options.secrets?.maskEntry(entry, segment) ?? entry;
+    this.#largestEntries = [...this.#largestEntries, toLargeEntry(maskedEntry)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
@@ -277,14 +277,14 @@ function toKeyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: H
   return { key: name, entries, bytes, ...valueSizes };
 }
 
-function toLargeEntry(frame: LogEntry): LargeEntry {
-  const { index, term } = frame;
-  const payload = decodeEntryPayload(frame);
+function toLargeEntry(entry: LogEntry): LargeEntry {
+  const { index, term } = entry;
+  const payload = decodeEntryPayload(entry);
   return {
     index: String(index),
     term: String(term),
     kind: getPayloadKind(payload),
-    size: getCommandSize(frame),
+    size: getCommandSize(entry),
     preview: formatPayloadPreview(payload),
   };
 }

@@ -27,8 +27,8 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
 }
 
 /**
- * Throws `damaged` if a data directory has a commit hint but no segments, which means that all segments are lost.
- * Call it only if there is no log at `path`. Other errors: `not-permitted`, `disk-failed`.
+ * Call this only if `path` has no log. Throws `damaged` if its data directory has a commit hint, which proves that
+ * segments existed and are lost. Other errors: `not-permitted`, `disk-failed`.
  */
 export async function throwIfLogLost(path: string): Promise<void> {
   const directory = resolve(path);
@@ -55,7 +55,7 @@ export function escalateTornTail(problem: Problem, commitHint: bigint): Problem 
   return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 
-/** Reports a log that ends before the commit hint. If it ends in a torn tail, `escalateTornTail` reports it instead. */
+/** Reports a log that ends before the commit hint, unless it has a torn tail: `escalateTornTail` covers that. */
 export function findMissingCommittedEntries(
   result: ScanResult,
   lastSegmentFirstIndex: bigint | undefined,

@@ -28,7 +28,7 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
   });
 }
 
-/** Throws if `path` is a foreign server's data directory, judging by its other files. Call it only if it has no log. */
+/** Called when `path` has no log. Throws, with recovery advice, if `path` looks like a foreign data directory. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   if (missingLogCase === undefined) return;
@@ -82,7 +82,7 @@ async function locateSegmentedLog(
   return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };
 }
 
-/** Returns no bytes if unreadable, but throws `not-permitted`: an inaccessible log must not seem to be missing. */
+/** Returns no bytes on any error except `not-permitted`: an inaccessible log must not be reported as missing. */
 async function readFileHead(path: string): Promise<Uint8Array> {
   try {
     return await readBytes(path, 0, BOLT_HEAD_BYTES);

@@ -8,7 +8,6 @@ import { listSnapshotFiles } from './snapshot-file.ts';
 
 export interface SegmentFile {
   readonly path: string;
-  /** The name without the directory. */
   readonly name: string;
   /** The first index according to the file name; undefined if the name is not a segment name. */
   readonly firstIndex: bigint | undefined;
@@ -38,7 +37,7 @@ export const LOG_DIRECTORY_NAME = 'log';
 /** A segment is named by its first index, with twenty digits. */
 const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 
-/** `path` is a log file, a data directory or its `log`. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+/** Accepts a log file, data directory or `log/` folder. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
 export async function locateLog(path: string): Promise<LogLocation> {
   const stats = await stat(path).catch((error: unknown) => {
     throw createUnreadableLogError(path, error);
@@ -89,7 +88,7 @@ export function getDataDirectory(location: LogLocation): string | undefined {
   return basename(directory) === LOG_DIRECTORY_NAME ? dirname(directory) : undefined;
 }
 
-/** Returns `earlier` if a later segment exists. A file not named like a segment is a complete log, and so `last`. */
+/** Returns `earlier` if a later segment exists. A file without a segment name is a complete log: `last`. */
 export async function classifySegment(segment: SegmentFile): Promise<'last' | 'earlier'> {
   if (segment.firstIndex === undefined) return 'last';
   const siblings = await listSegments(dirname(segment.path));

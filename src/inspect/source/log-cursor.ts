@@ -55,13 +55,13 @@ export class LogCursor {
     return getPayloadKind(decodeEntryPayload(this.current)) === 'configuration';
   }
 
-  /** The known commit index, or 0. It stays below `repeatedIndex`, so it can decrease while the log is read. */
+  /** The known commit index, or 0. It is capped below `repeatedIndex`, so it can decrease while the log is read. */
   get committedThrough(): bigint {
     const repeated = this.repeatedIndex;
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
-  /** Whether the cursor has read the log's final segment, and no damage at its end may hide more entries. */
+  /** Whether the cursor is past the log's true last entry: no later segment or trailing damage can hold another. */
   get hasReachedCleanEnd(): boolean {
     return this.current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }

@@ -13,7 +13,7 @@ import { createUnreadableLogError } from './read-error.ts';
 
 /** An entry or a damaged region of a log file. */
 export type LogItem =
-  /** An entry. Its command is a view of a buffer that is never reused. */
+  /** The entry's command stays valid: it is a view of a buffer that is never reused. */
   | {
       readonly type: 'entry';
       readonly frame: LogEntry;
@@ -32,7 +32,7 @@ export interface SegmentItem {
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
 export interface ScanHooks {
-  /** Verifies many checksums at once, which is faster. Concurrent scans must not share one. */
+  /** Verifies many checksums at once, which is faster. Concurrent scans must not share a checker. */
   readonly crcChecker?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;

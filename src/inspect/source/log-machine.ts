@@ -20,19 +20,19 @@ import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import { readLog } from './read-log.ts';
 
-/** Throws `configuration` unless the machine `name` can replay the log. `snapshot` is where the replay starts. */
+/** Throws `WrongMachineError` unless the machine `name` can replay the log, starting from `snapshot` if given. */
 export async function requireLogMachine(location: LogLocation, name = 'kv', snapshot?: Snapshot): Promise<void> {
-  const owner = (await readSavedMachine(location)) ?? (await findMachineInData(location, snapshot));
-  if (owner === undefined || canMachinesMix(owner, name)) return;
-  // The key-value store may replay a log of `echo`. The result shows the keys that the commands would have written.
-  if (name === 'kv' && !isUserMachine(owner)) return;
-  const problem = `${location.path} is a log of ${describeMachine(owner)}`;
+  const writer = (await readSavedMachine(location)) ?? (await findMachineInData(location, snapshot));
+  if (writer === undefined || canMachinesMix(writer, name)) return;
+  // The key-value store may replay a log of `echo` or of an unnamed machine, to show the keys it would have written.
+  if (name === 'kv' && !isUserMachine(writer)) return;
+  const problem = `${location.path} is a log of ${describeMachine(writer)}`;
   if (name === 'kv')
     throw new WrongMachineError(`${problem}, not of the key-value store, so its state needs --machine FILE.`, [
       'The commands state, bisect and inspect take this flag; blame is only for the key-value store.',
     ]);
   throw new WrongMachineError(`${problem}, not of ${describeMachine(name)}.`, [
-    isBuiltInName(owner) ? `Use --machine ${owner}.` : 'Give --machine the file of the machine that wrote the log.',
+    isBuiltInName(writer) ? `Use --machine ${writer}.` : 'Give --machine the file of the machine that wrote the log.',
   ]);
 }
 

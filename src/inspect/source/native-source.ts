@@ -88,9 +88,9 @@ export class NativeSource implements LogSource {
   }
 }
 
-/** Returns the path to suggest for `raft log repair`. Repair needs the whole log, so a segment gives its directory. */
+/** Returns the path to suggest for `raft log repair`. Repair needs the whole log, not a single segment. */
 function getRepairPath(location: LogLocation): string {
-  // `shownAs` is set if the real path would mean nothing to the user, so suggest a placeholder.
+  // `shownAs` is set for a log from standard input, whose path means nothing to the user.
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }
@@ -98,7 +98,7 @@ function getRepairPath(location: LogLocation): string {
 function extractNativeWrites(entry: LogEntry): EntryWrites {
   const [first, ...transactionOps] = WhereVariables.listPerChangedKey(entry);
   const entryValues = requirePresent(first, 'the values of an entry');
-  // A transaction counts as one operation with several keys. An empty `op` or `key` is left out of the statistics.
+  // The statistics skip an empty `op` or `key`. Blanking them makes a transaction one operation with several keys.
   const changes =
     transactionOps.length === 0
       ? toKeyWrites(entryValues)

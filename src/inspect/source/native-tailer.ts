@@ -16,7 +16,7 @@ export interface LogTailer {
   poll(): AsyncGenerator<TailEvent, void>;
 }
 
-/** The number of recent entries that are remembered, to find the last surviving one after a truncation. */
+/** How many recent entries the tailer remembers, so that it can find the last one that survived a truncation. */
 const RECENT_ENTRIES_MAX = 4096;
 
 interface YieldedEntry extends Position {
@@ -34,7 +34,7 @@ export class NativeTailer implements LogTailer {
   /** The index that the next entry must have, and the term of the entry before it. */
   #continuity: Continuity = {};
   #recentEntries: YieldedEntry[] = [];
-  /** Identifies the damage at the end of the file. It is reported only if the next poll finds it unchanged. */
+  /** Describes damage at the end of the file. A write may be in progress, so two polls must find the same damage. */
   #suspectedDamageFingerprint = '';
 
   constructor({ segments: [first] }: LogLocation) {

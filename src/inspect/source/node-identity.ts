@@ -7,7 +7,7 @@ import { readBytes } from './log-file.ts';
 
 const IDENTITY_FILE = 'node.json';
 
-/** Reads the identity of the node that owns a log. Undefined outside a data directory, or if it is unreadable. */
+/** Reads the identity of the node that owns a log. Undefined if the log has no readable `node.json`. */
 export async function readLogIdentity(location: LogLocation): Promise<NodeIdentity | undefined> {
   const directory = getDataDirectory(location);
   if (directory === undefined) return undefined;

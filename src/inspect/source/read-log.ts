@@ -7,11 +7,11 @@ import { type FileScanOptions, LogFile, type SegmentItem } from './log-file.ts';
 /** The index that the next entry must have (`firstIndex`), and the term of the entry before it. */
 export type Continuity = Pick<FileScanOptions, 'firstIndex' | 'previousTerm'>;
 
-/** Whether a node is writing to the log. An unfinished tail is reported as a problem unless the status is `running`. */
+/** Whether a node is writing to the log. If one is `running`, an unfinished tail is normal and is not reported. */
 export type WriterStatus = 'none' | 'running' | 'unknown';
 
 export interface ReadOptions {
-  /** Whether a node is writing to the log. Default: `none`. */
+  /** Default: `none`. */
   readonly writerStatus?: WriterStatus;
   /**
    * Whether to mark entries that later ones have replaced, which only logs of other systems (such as etcd) contain.
@@ -70,14 +70,13 @@ export function buildScanOptions(location: LogLocation, segment: SegmentFile, co
     location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBeforeLog(location);
   const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
-    // Only a `last` segment may end in a torn write. `end` is `earlier` if the location omits the log's end.
+    // Only the log's `last` segment may have a torn tail. `location.end` is `earlier` if that segment is left out.
     segmentPosition: isLastSegment ? location.end : 'earlier',
     ...(firstIndex === undefined ? {} : { firstIndex }),
     ...continuity,
   };
 }
 
-/** Whether a snapshot covers the entries before the first segment. */
 export function hasSnapshotBeforeLog({ segments: [{ firstIndex = 1n }], snapshotIndex = 0n }: LogLocation): boolean {
   return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
 }
@@ -88,7 +87,6 @@ export function advanceContinuity(continuity: Continuity, result: ScanResult): C
   return { firstIndex: result.last.index + 1n, previousTerm: result.last.term };
 }
 
-/** Whether a problem looks like an unfinished write. */
 export function isUnfinishedTail(problem: Problem): boolean {
   return !problem.fatal && (problem.kind === 'torn-tail' || problem.kind === 'zero-tail');
 }

@@ -4,7 +4,7 @@ import { createLogSource } from './create-source.ts';
 import { checkStateFile, readStateFileKeys } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
 
-/** Throws `damaged` if a single file contains no valid entry, since it is probably the wrong file. */
+/** Throws `damaged` if `location` is a file without any valid entry: the user probably gave the wrong file. */
 export async function throwIfNotALog(location: LogLocation): Promise<void> {
   if (location.kind !== 'file') return;
   for await (const { item } of createLogSource(location).read({ marksOverwritten: false })) {

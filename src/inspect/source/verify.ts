@@ -69,17 +69,17 @@ export async function* verifyLog(
   let earlierSegmentsBytes = 0;
   const onBytes = (doneBytes: number) => options.onProgress?.(earlierSegmentsBytes + doneBytes, totalBytes);
   for (const segment of location.segments) {
-    const requiredLastIndex = await readRequiredLastIndex(location, segment);
+    const commitHint = await readRequiredLastIndex(location, segment);
     const scanOptions = buildScanOptions(location, segment, continuity);
     const result = await scanUntilStable(segment, scanOptions, writerStatus, { crcChecker, onBytes });
     earlierSegmentsBytes += result.bytes;
     const nameChecked = location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
-    yield buildVerifyReport(segment, applyCommitHint(nameChecked, scanOptions, requiredLastIndex), writerStatus);
+    yield buildVerifyReport(segment, applyCommitHint(nameChecked, scanOptions, commitHint), writerStatus);
     continuity = advanceContinuity(continuity, result);
   }
 }
 
-/** A fatal problem could be a node's unfinished write, so the scan is repeated while the file keeps changing. */
+/** Rescans while the file keeps changing: a running node's unfinished write can look like a fatal problem. */
 async function scanUntilStable(
   segment: SegmentFile,
   scanOptions: FileScanOptions,
@@ -114,7 +114,7 @@ function addSegmentNameProblem(
   return { ...result, problems: [problem, ...result.problems], fatal: true };
 }
 
-/** Makes it a fatal problem if committed entries are torn or missing at the end of the log. */
+/** Reports a fatal problem if entries up to `commitHint` are torn or missing at the end of the log. */
 function applyCommitHint(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
   const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
   const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);

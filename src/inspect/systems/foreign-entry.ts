@@ -50,7 +50,7 @@ export interface ForeignPayload {
   readonly member?: ForeignMember | undefined;
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number | undefined;
-  /** For a command that is split across entries: its last entry has the reassembled command, and the others null. */
+  /** Set if a command is split across entries: the reassembled command in its last entry, and null in the others. */
   readonly completeCommand?: Uint8Array | null;
 }
 
@@ -62,7 +62,6 @@ export interface LogEntry extends RawFrame {
 
 type OptionalDetails = Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId'>>;
 
-/** The record metadata and the decoded payload that only foreign entries have. */
 export class ForeignDetails {
   /** The length of the record in the file, including its header. */
   readonly recordBytes: number;
@@ -125,12 +124,11 @@ export interface KeyWrite {
   readonly isRead?: boolean;
 }
 
-/** The keys that an entry writes, and the client that sent it. */
 export interface EntryWrites {
   readonly kind: PayloadKind;
   readonly client: string | undefined;
   readonly changes: readonly KeyWrite[];
 }
 
-/** Extracts an entry's writes. Call it for every entry in log order: earlier entries define names for later ones. */
+/** Extracts an entry's writes. Call it for every entry in log order: decoding can depend on earlier entries. */
 export type WritesExtractor = (entry: LogEntry) => EntryWrites;

@@ -15,7 +15,7 @@ export interface ForeignChange {
   readonly before: Uint8Array | null;
   /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
   readonly after: Uint8Array | null;
-  /** Set only for a range delete from `key` on: tests whether it may remove a key that the replay has not seen. */
+  /** Set for a delete of a range that starts at `key`. Tests whether it may remove a key the replay has not seen. */
   readonly isInDeletedRange?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
@@ -47,7 +47,6 @@ export function formatAssumption({ assumption }: Pick<ForeignChange, 'assumption
   return assumption === undefined ? '' : `if ${assumption}`;
 }
 
-/** The text shown if the log cannot tell whether a change took place. */
 export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition is about entries that are missing';
 
 /** The effect of an entry, with its time and sender if the entry reveals them. */
@@ -78,7 +77,7 @@ export interface ForeignClock {
 }
 
 export interface ForeignReplayOptions {
-  /** Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved state. */
+  /** Whether the replay knows every key: it starts at the first entry with an empty state, or from a saved state. */
   readonly isComplete: boolean;
   /** Selects the keys whose changes and full values the caller needs. Other long values may be kept as fingerprints. */
   readonly needsValue: (key: string) => boolean;

@@ -50,7 +50,7 @@ export interface ForeignReader {
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
   readonly facts: readonly ForeignFact[];
-  /** Whether the log shows that the server had data before its first entry, as after a restore from a backup. */
+  /** Whether the log shows that the server had data before the first entry, as after a restore from a backup. */
   readonly startsFromNonEmptyState?: boolean;
   /** Whether enough entries have been read to determine `startsFromNonEmptyState`. */
   readonly isInitialStateKnown?: boolean;
@@ -58,7 +58,7 @@ export interface ForeignReader {
 
 /** How a log that consists of several files names them and stores its snapshots. */
 export interface LogFileLayout {
-  /** Returns the index of the first entry that a file was created for, or undefined if `name` is not a log file's name. */
+  /** Returns the index at which a log file starts according to its name, or undefined if `name` is not a log file. */
   parseFirstIndex(name: string): bigint | undefined;
   /** The snapshot directory, relative to the log directory. */
   readonly snapshotDirectory: string;
@@ -76,7 +76,7 @@ export interface ServerFiles {
   readonly absoluteDirectory: string;
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /** Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file does not exist. */
+  /** Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file is missing. */
   read<T>(path: string, createSteps: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
 }
 
@@ -84,7 +84,7 @@ export interface ServerFiles {
 export interface CheckedLog {
   /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
-  /** Whether all files of the log were read. False if only one of several was. */
+  /** Whether all files of the log were read, and not just one of several. */
   readonly hasAllFiles: boolean;
   readonly facts: readonly ForeignFact[];
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
@@ -170,7 +170,7 @@ export interface MissingLogCase {
 
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {
-  /** Whether the recovery discards the entries that this server does not know to be committed, or else commits them. */
+  /** What happens to entries that this server does not know to be committed: true discards them, false commits them. */
   readonly discardsUncommitted: boolean;
   /** Returns the system's recovery command, given the path of the first log file. */
   suggestCommand(firstLogPath: string): string;
@@ -182,7 +182,7 @@ export interface ForeignFormat {
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
   readonly isUsedBySeveralPrograms: boolean;
-  /** Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths. */
+  /** Where to look for the log, relative to the path that the user gave. For a single-file log, these name files. */
   readonly logPaths: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
   matchesFileHeader(bytes: Uint8Array): boolean;
@@ -196,10 +196,10 @@ export interface ForeignFormat {
   createClock?(): ForeignClock;
   /** Whether the log records its cluster ID and its commit index. If so, its last file contains both. */
   readonly recordsClusterId: boolean;
-  /** Whether each server writes its own entry 1 (the initial configuration), which then differs between healthy logs. */
+  /** Whether each server writes its own entry 1 (the initial configuration), so healthy logs may differ there. */
   readonly hasPerServerFirstEntry: boolean;
   createReader(visitor: ForeignLogVisitor): ForeignReader;
-  /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
+  /** Returns the byte length of the record at the start of `bytes`. If it is truncated, the result may be too low. */
   measureRecord(bytes: Uint8Array): number;
   /**
    * Decodes the entry at the start of `bytes`, if its record is complete. For the last chunk of a command that
@@ -208,7 +208,7 @@ export interface ForeignFormat {
   decodeEntry(bytes: Uint8Array, offset: number, earlierChunks?: readonly Uint8Array[]): LogEntry | undefined;
   /** Returns the entry with its secrets masked for display, or the entry itself if it has none. */
   maskSecrets<Entry extends EntryContent>(entry: Entry): Entry;
-  /** Creates a function that extracts each entry's writes and client. `members` comes from the newest snapshot. */
+  /** Creates a function that finds what each entry writes and who sent it. `members` is from the newest snapshot. */
   createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */

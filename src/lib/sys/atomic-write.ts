@@ -69,7 +69,7 @@ async function linkWithoutReplacing(temporaryPath: string, path: string): Promis
     await link(temporaryPath, path);
   } catch (error) {
     if (!NO_HARD_LINK_CODES.has(getSystemErrorCode(error))) throw error;
-    // No hard links: claim the name with an empty file, so that the rename replaces only that.
+    // No hard links: claim the name with an empty file, so that the rename cannot replace another file.
     await (await open(path, 'wx')).close();
     await rename(temporaryPath, path).catch(async (cause: unknown) => {
       await rm(path);

@@ -12,7 +12,7 @@ export async function inheritDirectoryOwner(file: FileHandle, path: string): Pro
   if (process.geteuid?.() === 0) await trySetOwner(file, await stat(dirname(path)));
 }
 
-/** Ignores a failure: some file systems have no owners, and on others even root may not change them. */
+/** Ignores a `chown` error: some file systems have no owners, and on others even root may not change them. */
 export async function trySetOwner(file: FileHandle, { uid, gid }: Owner): Promise<void> {
   const current = await file.stat();
   if (current.uid !== uid || current.gid !== gid) await file.chown(uid, gid).catch(() => {});
@@ -25,7 +25,7 @@ export async function needsOwnerChange(directory: string): Promise<boolean> {
   return uid !== 0 || gid !== process.getegid?.();
 }
 
-/** As root, creates an empty file with its directory's owner. Ignores an `open` error: the caller will get it too. */
+/** As root, creates an empty file with its directory's owner. Leaves any `open` error to the caller's own `open`. */
 export async function precreateFileIfRoot(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const file = await open(path, 'wx').catch(() => undefined);

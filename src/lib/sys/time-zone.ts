@@ -67,8 +67,8 @@ function readZoneFile(path: string): TimeZone | undefined {
 /** Decodes a TZif 2+ file (RFC 8536): a block with 32-bit times, one with 64-bit times, and a rule for later years. */
 function decodeZoneFile(file: Buffer): TimeZone | undefined {
   if (!/^TZif[2-9]/.test(file.toString('latin1', 0, 5))) return undefined;
-  const block = file.subarray(decodeHeader(file, 4).blockBytes);
-  const { transitionCount, leapCount, blockBytes } = decodeHeader(block, 8);
+  const block = file.subarray(decodeHeader(file, /* timeBytes */ 4).blockBytes);
+  const { transitionCount, leapCount, blockBytes } = decodeHeader(block, /* timeBytes */ 8);
   // Each transition takes 9 bytes: all 8-byte times come first, then a 1-byte type index for each.
   const typesStart = TZIF_HEADER_BYTES + 9 * transitionCount;
   const readUtcOffsetMs = (type: number) => 1_000 * block.readInt32BE(typesStart + TIME_TYPE_BYTES * type);
@@ -102,14 +102,12 @@ function decodeHeader(block: Buffer, timeBytes: number) {
   };
 }
 
-/**
- * Parses a POSIX rule such as `EST5EDT,M3.2.0,M11.1.0`. Returns undefined if it is invalid or has DST without dates.
- */
+/** Parses a POSIX rule such as `EST5EDT,M3.2.0,M11.1.0`. Undefined if it is invalid or has DST without dates. */
 function parseZoneRule(text: string): UtcOffsetLookup | undefined {
   const [, standardOffset, dstOffset, startDay, startTime = '2', endDay, endTime = '2'] =
     POSIX_RULE_PATTERN.exec(text) ?? [];
   if (standardOffset === undefined) return undefined;
-  // POSIX offsets are positive west of Greenwich, so negate them.
+  // POSIX offsets are positive west of Greenwich, so negate them. `0 - x` avoids a negative zero.
   const standardOffsetMs = 0 - parseRuleTimeMs(standardOffset);
   if (startDay === undefined || endDay === undefined) return () => standardOffsetMs;
   const dstOffsetMs = dstOffset === undefined ? standardOffsetMs + HOUR_MS : 0 - parseRuleTimeMs(dstOffset);

@@ -15,7 +15,7 @@ const DURATION_STYLES = {
 
 /**
  * Formats a duration in one of these styles:
- * - `sentence`: rounded, switching to a larger unit at two of it: `90 s`, `2 minutes`, `36 hours`, `2 days`.
+ * - `sentence`: rounded, in the largest unit that fits at least twice: `90 s`, `2 minutes`, `36 hours`, `2 days`.
  * - `precise`: like `sentence`, but short durations are precise enough to compare: `740 ms`, `1.4 s`, `14 s`.
  * - `exact`: spelled out without rounding: `1 hour 30 minutes`.
  * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.

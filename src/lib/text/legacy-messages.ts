@@ -9,10 +9,10 @@ import type { Denial } from '../denial.ts';
 const CERTIFICATE_DATE_PATTERN = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**
- * The starts of the key-value store's error messages that were worded differently in data format 1. Sessions store
- * responses, so replaying an old entry must produce the old wording.
+ * Prefixes of the key-value store's error messages that have been reworded since data format 1. Sessions store
+ * responses as part of the state, so replaying an old entry must produce the old wording.
  */
-const FORMAT_1_MESSAGES: readonly (readonly [now: string, before: string])[] = [
+const FORMAT_1_MESSAGES: readonly (readonly [current: string, format1: string])[] = [
   ['the command begins with { but is not valid JSON', 'the command begins like JSON but is none'],
   [
     'list takes an optional text "prefix", positive integer "limit" and text "after"',
@@ -44,12 +44,12 @@ export function isUnknownOperationMessage(message: string): boolean {
   return message.includes('expected "put KEY VALUE"');
 }
 
-/** Whether an error suggests a repair or a rejoin, which means that the node exited because its data is damaged or gone. */
+/** Whether a node's error suggests a repair or a rejoin, which means that the node's data is damaged or gone. */
 export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
   return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
 }
 
-/** Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down cleanly. */
+/** Parses why a node was asked to stop, from its last lines of output. Undefined if it did not shut down cleanly. */
 export function parseStopReason(output: readonly string[]): string | undefined {
   if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
   return output.findLast((text) => text.includes(' stopping: '))?.split(' stopping: ')[1];

@@ -69,7 +69,7 @@ const TRUNCATED_PAGE = { type: 'damaged', reason: 'the file ends before it' } as
 /** How many leading bytes are needed to recognize a bbolt file, even if its first meta page is lost. */
 export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_BYTES;
 
-/** Whether `bytes` are the start of a bbolt file. Pass the first `BOLT_HEAD_BYTES`, or the entire file if it is shorter. */
+/** Whether `bytes` are the start of a bbolt file. Pass the first `BOLT_HEAD_BYTES`, or all of a shorter file. */
 export function isBoltFile(bytes: Uint8Array): boolean {
   if (hasMagic(bytes)) return true;
   // The first meta page is damaged, so look for the second one at each possible page size.
@@ -87,7 +87,7 @@ function hasMagic(bytes: Uint8Array): boolean {
 /** Reads the current metadata. Returns undefined if both meta pages are damaged. */
 export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
-  // The second meta page starts at one page size. If the first is damaged, that size is unknown, so try each.
+  // The offset of the second meta page is the page size. If the first is damaged, that size is unknown, so try each.
   const candidatePageSizes = first === undefined ? PAGE_SIZES : [first.pageSize];
   for (const position of candidatePageSizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });
@@ -150,8 +150,8 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   const meta = bytes.subarray(PAGE_HEADER_BYTES);
   const view = new DataView(meta.buffer, meta.byteOffset, META_BYTES);
   const pageSize = getUint32(meta, 8);
-  const isValid = view.getBigUint64(56, true) === computeFnv1a(meta.subarray(0, 56));
-  if (!isValid || !PAGE_SIZES.includes(pageSize)) return undefined;
+  const hasValidChecksum = view.getBigUint64(56, true) === computeFnv1a(meta.subarray(0, 56));
+  if (!hasValidChecksum || !PAGE_SIZES.includes(pageSize)) return undefined;
   return {
     pageSize,
     rootPageId: getUint64(meta, 16),

@@ -34,7 +34,7 @@ export function isMsgpackMap(value: MsgpackValue | undefined): value is MsgpackM
 class MsgpackReader {
   offset = 0;
   isValid = true;
-  /** If the input is truncated, the input length that the failed read needed. */
+  /** If the input is truncated, how long it would have to be for the failed read to succeed. */
   neededBytes = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -147,7 +147,7 @@ class MsgpackReader {
     return this.isValid ? read(start) : null;
   }
 
-  /** Consumes `length` bytes and returns their start offset, or the end of the input if it is invalid or too short. */
+  /** Consumes `length` bytes and returns their offset. Returns the end offset if the input is invalid or too short. */
   #advance(length: number): number {
     const start = this.offset;
     if (length > this.#bytes.length - start) {

@@ -24,7 +24,6 @@ export class FieldReader {
     this.#end = end;
   }
 
-  /** The offset of the next byte. */
   get offset(): number {
     return this.#offset;
   }
@@ -43,12 +42,11 @@ export class FieldReader {
     return this.isValid ? field : 0;
   }
 
-  /** Whether the value of the current field is a variable-length integer. */
   get isVarint(): boolean {
     return this.#wireType === WIRE_VARINT;
   }
 
-  /** Reads a varint, which is exact up to 2^53. */
+  /** Reads a varint as a number. Values above 2^53 lose precision. */
   readNumber(): number {
     if (this.#wireType !== WIRE_VARINT) this.isValid = false;
     return this.#readVarint();
@@ -58,7 +56,7 @@ export class FieldReader {
     const start = this.#offset;
     const approximateValue = this.readNumber();
     if (approximateValue <= Number.MAX_SAFE_INTEGER) return BigInt(approximateValue);
-    // Decode a varint above 2^53 in two exact parts, the first of 35 bits: faster than a BigInt step per byte.
+    // Decode the low 35 bits (5 bytes) and the rest as two exact numbers. That is faster than BigInt math per byte.
     const middle = start + 5;
     return BigInt.asUintN(
       64,

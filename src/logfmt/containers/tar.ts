@@ -9,7 +9,7 @@ const SIZE_RANGE = [124, 136] as const;
 const TYPE_OFFSET = 156;
 const MAGIC_RANGE = [257, 262] as const;
 
-/** The type of a PAX extended header, which holds attributes of the next file. Files of 8 GiB or more store their size there. */
+/** The type flag of a PAX header, which holds attributes of the next file, such as a size of 8 GiB or more. */
 const PAX_HEADER_TYPE = 'x';
 
 export interface TarChunk {
@@ -31,8 +31,8 @@ export class TarReader {
 
   *feed(chunk: Uint8Array): Generator<TarChunk, void> {
     for (let rest = chunk; rest.length > 0 && !this.isDamaged; ) {
+      // The current section is a file's content, its padding, or else the next header.
       const sectionBytesLeft =
-        // The current section is a file's content, its padding, or else the next header.
         this.#contentBytesLeft || this.#paddingBytesLeft || BLOCK_BYTES - this.#partialHeader.length;
       const bytes = rest.subarray(0, sectionBytesLeft);
       rest = rest.subarray(sectionBytesLeft);

@@ -19,7 +19,7 @@ const UNTRUSTED_DENIAL: Denial = { cause: 'client-untrusted' };
 export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
-/** A route with `asksForToken` was called without a valid certificate or token. The status is 401, not 403. */
+/** Gives an unauthenticated caller 401 instead of 403, as web clients expect. For routes with `asksForToken`. */
 export class TokenMissingError extends DeniedError {}
 
 /** Authorizes every request before its route runs. Without TLS, every request is allowed. */
@@ -42,16 +42,14 @@ export class Authorizer {
     this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...subject }) ?? null);
   }
 
-  /**
-   * Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` if it lacks the required role.
-   */
+  /** Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` for an insufficient role. */
   authorize(
     socket: Socket,
     headers: IncomingHttpHeaders,
     { method, path, role: requiredRole, asksForToken }: AccessTarget,
   ): Caller | undefined {
     const certificateCaller = this.#callersByTlsSocket.get(socket);
-    // Undefined (as opposed to null) means that this is not a TLS connection.
+    // Undefined (not null) means plaintext. That is allowed without TLS, or while the cluster migrates to TLS.
     if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) return undefined;
     const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
     const tokenClaims = token === undefined ? undefined : this.#verifyToken(token);

@@ -4,7 +4,7 @@ import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
 import { getField } from './json.ts';
 
 interface ConnectionState {
-  /** `#idleCounter` when the connection became idle; the lowest is closed first. Infinity protects the connection. */
+  /** Connections are numbered as they become idle. The lowest number is closed first, and Infinity never. */
   idleOrder: number;
   /** Whether the connection is from another node of the cluster. */
   isPeer: boolean;
@@ -56,7 +56,7 @@ export class ConnectionLimiter {
     if (state !== undefined && !state.isPeer) state.idleOrder = this.#idleCounter++;
   }
 
-  /** Protects a peer's connection from being closed. Any client can pose as a peer, so peers get half of the limit. */
+  /** Protects a peer's connection. Any client can pose as a peer, so at most half of the limit is protected. */
   markAsPeer(socket: Socket): void {
     const state = this.#openConnections.get(socket);
     if (state === undefined || state.isPeer || this.#peerCount >= this.#connectionsMax / 2) return;

@@ -34,7 +34,7 @@ export function parseDenial(errorObject: unknown): Denial | undefined {
   return cause && { cause, ...(isValidTime && { limitMs }) };
 }
 
-/** Parses the error in a node's response. Returns undefined if the body is not an `ErrorBody` that this version knows. */
+/** Parses the error in a node's response. Returns undefined if the body is malformed or its code is unknown. */
 export function parseErrorBody(body: Uint8Array): RaftError | undefined {
   const error = getField(tryParseJsonBytes(body), 'error');
   const code = getField(error, 'code');

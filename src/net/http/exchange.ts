@@ -33,9 +33,7 @@ export type ExchangeResult =
       readonly reason: string;
       /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
-      /**
-       * What the request was waiting for when it timed out, if known: DNS (`address`), a connection, or the response.
-       */
+      /** What the request was waiting for at its timeout, if known: DNS (`address`), a connection, or the response. */
       readonly waitingFor?: 'address' | 'connection' | 'answer' | undefined;
     };
 
@@ -60,8 +58,8 @@ export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): 
 
 /**
  * Collects the response to one request. It has its own timer, because undici's timers are only accurate to half a
- * second. undici cannot abort a request that has no connection yet, so one that fails before then is aborted in
- * `onRequestStart`.
+ * second. undici cannot abort a request that has no connection yet. If the request times out or is cancelled that
+ * early, `onRequestStart` aborts it later.
  */
 class ExchangeHandler implements Dispatcher.DispatchHandler {
   readonly #request: ExchangeRequest;

@@ -59,9 +59,9 @@ interface RequestHead extends Required<Pick<FastPathRequest, 'query' | 'rest'>> 
 }
 
 /**
- * Serves the simple requests of one connection without `node:http`, which takes three times as long as all other work
- * for a command. A simple request is for a frequent route, has at most a short body, and arrives in one chunk. The
- * first request that is not simple hands the connection to `node:http` permanently.
+ * Serves the simple requests of one connection itself, because `node:http` costs three times as much as the rest of a
+ * command. A simple request is for a frequent route, has at most a short body, and arrives in one chunk. The first
+ * request that is not simple hands the connection to `node:http` permanently.
  */
 export class FastPathConnection {
   readonly #socket: Socket;
@@ -103,7 +103,7 @@ export class FastPathConnection {
     this.#socket.unshift(chunk);
   };
 
-  /** Serves a chunk if it is exactly one simple request. Returns false if it is not, or if the socket is no longer writable. */
+  /** Serves a chunk and returns true if it is exactly one simple request and the socket is still writable. */
   #tryServe(chunk: Buffer): boolean {
     if (!this.#socket.writable) return false;
     const head = this.#findHead(chunk);
@@ -144,11 +144,11 @@ export class FastPathConnection {
   };
 
   readonly #reply = (response: RouteResponse): void => {
-    let extraLines = this.#currentHead?.route.method === 'POST' ? '' : this.#callbacks.getIdentityLines();
-    if (this.closesAfterResponse) extraLines += 'connection: close\r\n';
+    let extraHeaderLines = this.#currentHead?.route.method === 'POST' ? '' : this.#callbacks.getIdentityLines();
+    if (this.closesAfterResponse) extraHeaderLines += 'connection: close\r\n';
     let isFlushed = true;
     try {
-      if (this.#socket.writable) isFlushed = writeResponse(this.#socket, response, extraLines);
+      if (this.#socket.writable) isFlushed = writeResponse(this.#socket, response, extraHeaderLines);
     } catch {
       // A state machine has returned something other than bytes. That must not crash the process.
       this.#socket.destroy();
@@ -230,13 +230,13 @@ function parseHeaderBlock(text: string): HeaderBlock | undefined {
 const INLINE_BODY_BYTES_MAX = 64 * 1024;
 
 /** Writes a response. A short response takes one system call. Returns false if the socket's buffer is full. */
-function writeResponse(socket: Socket, response: RouteResponse, extraLines: string): boolean {
+function writeResponse(socket: Socket, response: RouteResponse, extraHeaderLines: string): boolean {
   const { status, contentType, headers = {} } = response;
   const isAscii = typeof response.body === 'string' && Buffer.byteLength(response.body) === response.body.length;
   const body = isAscii ? response.body : toBytes(response.body);
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${body.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
-  head += `${extraLines}date: ${formatDateHeader()}\r\n\r\n`;
+  head += `${extraHeaderLines}date: ${formatDateHeader()}\r\n\r\n`;
   if (body.length <= INLINE_BODY_BYTES_MAX)
     return socket.write(head + (typeof body === 'string' ? body : toLatin1(body)), 'latin1');
   socket.write(head, 'latin1');
@@ -245,7 +245,7 @@ function writeResponse(socket: Socket, response: RouteResponse, extraLines: stri
 
 const scratch = Buffer.alloc(1024);
 
-/** Copies a short array to `scratch`. Wrapping it in a `Buffer` is slower: V8 must first move it off its heap. */
+/** Copies a short array to `scratch`, because reading its `.buffer` would make V8 move the bytes off the heap. */
 function toLatin1(bytes: Uint8Array): string {
   if (bytes.length > scratch.length)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

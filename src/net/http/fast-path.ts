@@ -12,7 +12,7 @@ export interface FastPathServerOptions
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
   readonly firstRequestTimeoutMs: number;
-  /** An idle connection is closed after one to two times this duration. */
+  /** The interval of the check for idle connections. A connection is closed once it was idle for a whole interval. */
   readonly idleTimeoutMs: number;
   /** The longest that a client may pause while reading a response. */
   readonly slowClientTimeoutMs: number;
@@ -88,7 +88,7 @@ export class FastPath {
 
   #markIdle(socket: Socket): void {
     this.#options.connections.markIdle(socket);
-    // Leave idleness to `#closeIdleConnections`. A socket timeout costs more: each read and write restarts it.
+    // Turn off the socket timeout, which each read and write would restart. `#closeIdleConnections` is cheaper.
     if (socket.timeout !== 0) socket.setTimeout(0);
   }
 
@@ -113,7 +113,7 @@ const BURST_MS_MAX = 25;
 
 /**
  * Holds requests back while new connections keep arriving. libuv accepts only one connection in each turn of the event
- * loop. If each turn also served all earlier connections, the last of 256 would wait for more than a second.
+ * loop. If each turn also served the open connections, the last of 256 new ones would wait for more than a second.
  */
 class AcceptBurst {
   #heldRequests: (() => void)[] | undefined;

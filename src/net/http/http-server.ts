@@ -58,7 +58,6 @@ export interface HttpServerOptions {
   readonly headersTimeoutMs?: number;
   /** The time for a client to send its complete request, and the longest it may pause while reading the response. */
   readonly bodyTimeoutMs?: number;
-  /** Default: `IDLE_CONNECTION_TIMEOUT_MS`. */
   readonly idleTimeoutMs?: number;
   /** The limit on the total size of all concurrent request bodies for one path. */
   readonly bodiesBytesMax?: number;
@@ -146,6 +145,7 @@ export class HttpServer {
       idleTimeoutMs,
       slowClientTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
+      // Only routes that are marked `isFrequent` take the fast path.
       findRoute: (method, path) =>
         this.#routes.find(
           (route): route is FastPathRoute =>
@@ -201,7 +201,7 @@ export class HttpServer {
     return { host, port: typeof address === 'object' && address !== null ? address.port : options.port };
   }
 
-  /** Replaces the startup routes and headers, and accepts peer streams. A node listens before it knows its identity. */
+  /** Ends the startup phase, in which a node listens without knowing its identity. Replaces the routes and headers. */
   serve(
     routes: readonly AnyRoute[],
     headers: Readonly<Record<string, string>>,

@@ -5,7 +5,7 @@ export const PATHS = {
   appendEntries: '/raft/appendentries',
   command: '/raft/command',
   setConfiguration: '/raft/setconfiguration',
-  /** Nodes use this path to exchange their handshake headers (`HEADERS.hello`) without a Raft message. */
+  /** Nodes exchange their identities (`HEADERS.hello`) here, without a Raft message. */
   greeting: '/raft/greeting',
   preVote: '/raft/prevote',
   /** A command with session headers, which is applied at most once. */
@@ -47,7 +47,7 @@ export const HEADERS = {
   /** Index and term of a command's log entry, in the response to `POST /raft/command`. */
   index: 'raft-index',
   term: 'raft-term',
-  /** In the response to `GET /raft/log`, along with `stateHash`. See `LogPage`. */
+  /** This and the next header are in the response to `GET /raft/log`. See `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
   /** This and the next three headers identify a command within its client session, to deduplicate retries. */
@@ -64,7 +64,7 @@ export const HEADERS = {
   /** With `nodeId` and `incarnation`, identifies the responding node. Also sent with a forwarded request. */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',
-  // The random id of the node's data directory.
+  /** The random id of the node's data directory. */
   incarnation: 'raft-incarnation',
   /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
@@ -72,6 +72,6 @@ export const HEADERS = {
   hello: 'raft-hello',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
-  /** Sent only by nodes of the first release (data format 1). Identifies such nodes, which are incompatible. */
+  /** Identifies an incompatible node of the first release (data format 1). No later release sends this header. */
   firstRelease: 'raft-run',
 } as const;

@@ -49,8 +49,8 @@ export class PipelinedRequests {
   stopServing(socket: Socket, finish: () => void): void {
     if (this.#stoppedSockets.has(socket)) return;
     this.#stoppedSockets.add(socket);
-    // Remove the `end` listener of `node:http`: if the client half-closes, it would close the connection after the
-    // last response, before `finish` runs.
+    // If the client half-closes, the `end` listener of `node:http` would close the connection after the last
+    // response, before `finish` runs.
     socket.removeAllListeners('end');
     const queue = this.#queues.get(socket) ?? [];
     const last = queue.at(-1);

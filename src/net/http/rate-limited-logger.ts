@@ -1,7 +1,7 @@
 import { LIMIT_WARNING_QUIET_MS } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 
-/** Suppresses a repeated warning until it has been absent for a while, so that clients cannot flood the log. */
+/** Logs a warning only if it has not occurred for a while, so that clients cannot flood the log. */
 export class RateLimitedLogger {
   readonly #logger: Logger | undefined;
   readonly #lastOccurredAtMs = new Map<string, number>();

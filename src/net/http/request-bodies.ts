@@ -96,8 +96,8 @@ function collectBody(
 }
 
 /**
- * Limits the memory for the request bodies of one path. When it runs out, the uploads that have stalled longest are
- * aborted, so that they cannot lock out others.
+ * Limits the memory for the request bodies of one path. When memory runs out, the uploads that have stalled longest
+ * are aborted, so that they cannot lock out others.
  */
 class BodyBudget {
   readonly #bytesMax: number;

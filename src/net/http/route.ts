@@ -20,13 +20,16 @@ export interface Route {
   handle(request: RouteRequest): RouteResponse | Promise<RouteResponse | StreamedRouteResponse>;
 }
 
-/** A route that is called so often that its simple requests are served on the fast path, without `node:http`. */
+/** A busy route. The server parses its simple requests itself, bypassing `node:http`: see fast-path-connection.ts. */
 export interface FastPathRoute extends Route {
   readonly isFrequent: true;
   handle(request: FastPathRequest): Promise<RouteResponse>;
 }
 
-/** Has no abort signal, which is costly. Such a request has a timeout of seconds, and a command may already be in the log. */
+/**
+ * Omits the abort signal, which is costly to create and would gain little: these requests time out within seconds, and
+ * an abort cannot withdraw a command that is already in the log.
+ */
 export type FastPathRequest = Omit<RouteRequest, 'signal' | 'isHeadRequest'>;
 
 /** A route that processes the request body as it arrives, with no limit on its length. */
@@ -36,7 +39,6 @@ export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
 
 export type AnyRoute = Route | FastPathRoute | StreamRoute;
 
-/** A request with its complete body. */
 export interface RouteRequest {
   readonly headers: IncomingHttpHeaders;
   /** The authenticated sender. Undefined without TLS, or without a certificate or token. */
@@ -46,8 +48,8 @@ export interface RouteRequest {
   readonly rest?: string;
   readonly body: Uint8Array;
   /**
-   * Aborted if the connection breaks or the server closes. A client that disconnects looks like one that has
-   * half-closed and still awaits its response, so a disconnect is detected only at the next write.
+   * Aborted if the connection breaks or the server closes. The server detects a disconnect only at its next write:
+   * until then, the client may have only half-closed the connection and still await the response.
    */
   readonly signal: AbortSignal;
   readonly isHeadRequest: boolean;
@@ -72,7 +74,6 @@ export interface StreamedRouteResponse {
   readonly chunks: AsyncIterable<string> | Iterable<Uint8Array>;
 }
 
-/** One JSON document per line. */
 export const NDJSON_CONTENT_TYPE = 'application/x-ndjson';
 
 /** The content type that Go's HTTP server, and therefore peterbourgon/raft, sends for text. */

@@ -24,7 +24,6 @@ export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): 
 
 export interface TlsAcceptorOptions extends TlsOptions {
   readonly handshakeTimeoutMs: number;
-  /** Called when the TLS handshake is complete. */
   onSecure(socket: TLSSocket, tcpSocket: Socket): void;
   onPlain(socket: Socket): void;
 }
@@ -78,7 +77,6 @@ export class TlsAcceptor {
     detectProtocol();
   }
 
-  /** Closes the connections that are still pending. */
   close(): void {
     for (const socket of this.#pendingSockets.values()) socket.destroy();
   }

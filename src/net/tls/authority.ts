@@ -127,7 +127,7 @@ export class CertificateAuthority {
       const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
       if (leaf === undefined || caller === undefined) continue;
       const { startsMs, endsMs } = getCertificateValidity(leaf);
-      // At least one day: a certificate that was capped at its CA's expiry may have a shorter lifetime.
+      // A certificate never outlives its CA, so the old lifetime may be under a day. Renew for at least one.
       const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
       const request = { ...caller, hosts: listCertificateHosts(leaf), days };
       renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
@@ -160,7 +160,7 @@ export class CertificateAuthority {
   }
 
   static async #save(directory: string, trustedPem: string, key: KeyObject): Promise<CertificateAuthority> {
-    // `ca.key` includes the certificates, so that a crash between the two writes cannot separate them from the key.
+    // `ca.key` repeats the certificates, so that the CA is still usable after a crash between the two writes.
     await writePemFile(join(directory, KEY_FILE), `${toPem(key)}${trustedPem}`);
     await writePemFile(join(directory, CERTIFICATE_FILE), trustedPem, 0o644);
     return new CertificateAuthority(directory, trustedPem, key);

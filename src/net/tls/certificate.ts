@@ -78,10 +78,9 @@ function buildExtensions(usage: CertificateContent['usage']) {
   const { clientAuth, serverAuth } = ExtendedKeyUsage;
   switch (usage.type) {
     case 'authority':
-      // The arguments mean: is a CA, has no limit on the chain length. Each final `true` marks an extension critical.
       return [
-        new BasicConstraintsExtension(true, undefined, true),
-        new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+        new BasicConstraintsExtension(/* ca */ true, /* pathLength */ undefined, /* critical */ true),
+        new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, /* critical */ true),
       ];
     case 'client':
       return [new ExtendedKeyUsageExtension([clientAuth])];

@@ -155,7 +155,7 @@ class ReloadingAgent extends Agent {
   }
 }
 
-/** Accepts a node's certificate (role `peer`) at any address. Other servers must match their host name. */
+/** Accepts a node's certificate (role `peer`) at any address. Any other certificate must match `host`. */
 function checkNodeIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   return parseCertificateSubject({ ...certificate.subject })?.role === 'peer'
     ? undefined

@@ -13,7 +13,7 @@ export function getCertificateValidity({ validFrom, validTo }: X509Certificate):
   return { startsMs: Date.parse(validFrom), endsMs: Date.parse(validTo) };
 }
 
-/** Whether a certificate has expired, or has less than both 30 days and a third of its lifetime left. */
+/** Whether a certificate has expired, or expires within 30 days or a third of its lifetime, whichever is less. */
 export function isDueForRenewal({ startsMs, endsMs }: Validity, nowMs: number): boolean {
   return endsMs - nowMs < Math.min(EXPIRY_WARNING_MS_MAX, (endsMs - startsMs) / 3);
 }

@@ -39,7 +39,7 @@ export async function moveDataAside(
     const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${lastNumber + 1}`);
     await makeDirectory(oldDataDir);
     const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
-    // Move `node.json` first and the log last: after an interruption, a log without `node.json` is detected as damaged.
+    // Move `node.json` first and the log last. A crash then leaves a log without `node.json`, which counts as damage.
     for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
       await rename(join(directory, name), join(oldDataDir, name));
     // Delete the oldest copies, so that repeated damage does not fill the disk.

@@ -66,7 +66,7 @@ export async function prepareRejoin(
   const member = members.find((each) => each.id === id);
   const suffrage = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
   const joinOptions = { servers: targetCluster.servers, part: suffrage };
-  // The join options are saved first, so that the next start resumes an interrupted rejoin.
+  // `moveDataAside` saves the join options first, so that the next start resumes an interrupted rejoin.
   const oldDataDir = await moveDataAside(dataDir, id, {
     startup: startup && { ...startup, join: joinOptions },
     beforeMoving: () => removeStoppedMember(targetCluster, id, withProgress),
@@ -160,8 +160,8 @@ async function waitForQuorumWithout(targetCluster: ClusterEndpoints, id: string)
   return leader;
 }
 
-/** Whether the voters that the leader hears from are a majority without the rejoining node. */
 interface QuorumCheck {
+  /** The voters that the leader hears from, excluding the rejoining node. */
   readonly reachableVoters: number;
   /** Includes the rejoining node. */
   readonly totalVoters: number;
@@ -202,7 +202,7 @@ export interface RejoiningNode {
   readonly certificate: Credentials | undefined;
 }
 
-/** The rejection that rejoining cannot resolve: a different cluster id, data format, release or state machine. */
+/** The only rejection that rejoining cannot resolve: a wrong cluster id, data format, release or state machine. */
 const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
 
 /**

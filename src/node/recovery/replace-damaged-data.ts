@@ -18,7 +18,7 @@ import { prepareRejoin } from './rejoin.ts';
 const LEADER_WAIT_MS = 30_000;
 const RETRY_DELAY_MS = 1_000;
 
-/** Stored in the lock file as `waits`. `raft status` shows it while the node cannot copy its data yet. */
+/** `raft status` reads this text from the lock file (`waits`), and shows it until the node can copy its data. */
 const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it from';
 
 /**
@@ -72,6 +72,7 @@ async function retryRejoin(
       return { ...options, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
       const { code, message } = toRaftError(error);
+      // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
       if (performance.now() > deadlineAtMs || code === 'unsupported')
         throw new RaftError(
           damageError.code,

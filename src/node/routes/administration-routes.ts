@@ -48,8 +48,8 @@ export function createAdministrationRoutes(
 }
 
 /**
- * Handles `POST /raft/setconfiguration`. The route comes from the Go library peterbourgon/raft, where it expected Go's
- * gob encoding and never worked. Here it takes `{"peers":[{"id","url"}]}` with all voters of the new configuration.
+ * Handles `POST /raft/setconfiguration`. In the Go library peterbourgon/raft, this route expected Go's gob encoding
+ * and never worked. Here it takes `{"peers":[{"id","url"}]}` with all voters of the new configuration.
  * The response matches that library's: `{"success":true}` or `{"error"}`.
  */
 async function handleSetConfiguration(

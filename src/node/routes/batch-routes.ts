@@ -51,7 +51,7 @@ export function createBatchRoutes(
   ];
 }
 
-/** `prepare` may throw, which rejects the whole batch before any call has run. */
+/** `prepare` returns the function that runs each call. If `prepare` throws, the batch fails before any call runs. */
 function createBatchRoute(path: string, role: Role, prepare: (request: FastPathRequest) => RunCall): FastPathRoute {
   return {
     method: 'POST',

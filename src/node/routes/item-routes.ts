@@ -32,15 +32,14 @@ const PRECONDITION_FAILED = 412;
 const NOT_MODIFIED = 304;
 
 /**
- * Query parameters (in lower case) that express a condition or an expiry in Consul, etcd or our transactions. They
- * are rejected, because a write that ignored one would do more than its sender intended. Other parameters, such as
- * Consul's `token` and `dc`, are ignored.
+ * Query parameters (in lower case) that mean a condition or an expiry in Consul, etcd or our transactions. A write
+ * rejects them: ignoring one would do more than the sender intended. It ignores others, such as `token` and `dc`.
  */
 const CONDITION_PARAMETER_PATTERN =
   /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
 const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
 
-/** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is an item, whose ETag is its last write's index. */
+/** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is one item. The ETag is the index of its last write. */
 export function createItemRoutes(store: ItemStore): readonly FastPathRoute[] {
   const path = PATHS.items;
   return [

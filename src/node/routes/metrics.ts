@@ -8,7 +8,7 @@ type Labels = Readonly<Record<string, string>>;
 /** One value of a gauge. A sample whose value is null is left out. */
 type Sample = readonly [value: number | null, labels?: Labels];
 
-/** Metric names end with their unit, or with `_total` for counters, which reset only when the process exits. */
+/** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
 export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
   const { totals, latencies, queues, peers, differences } = stats;
   // Label peers by address, which is how operators and Prometheus identify a node.

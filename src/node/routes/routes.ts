@@ -48,7 +48,7 @@ export interface ClientRoutesOptions {
   readonly service: RaftService;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
-  /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports its current status. */
+  /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports the disk's current status. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
@@ -86,7 +86,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       handle: (request) => handleQuery(service, request, toOptions(request)),
     },
     ...createBatchRoutes(service, toOptions),
-    // Clients find the leader with this request, and then reuse its connection.
+    // This route is on the fast path because clients find the leader with it, and then reuse the same connection.
     {
       ...readRoute,
       method: 'GET',
@@ -131,6 +131,7 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
   const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(clusterId, request));
   return {
     sendCommand: async (request, command) => {
+      // Nodes never forward to the item routes, so ignore a header that marks this request as forwarded.
       const options = { ...toOptions(request), forwarded: false, place: parseSessionHeaders(request.headers) };
       const { index, response } = await service.command(encodeKvRequest(command), options).catch(throwCommandError);
       const storeResponse = tryParseJsonBytes(response);
@@ -235,8 +236,8 @@ function getCallerName(request: CallerRequest): string | undefined {
 }
 
 /**
- * Always false without TLS, which has no roles. A forwarded request counts as having only `write`, unless the
- * forwarding node has checked its client's role itself (`HEADERS.roleChecked`).
+ * Whether the client lacks the admin role. Always false without TLS, because roles require TLS. A forwarded request
+ * counts as having only `write`, unless the forwarding node has checked its client's role (`HEADERS.roleChecked`).
  */
 function lacksAdmin(request: CallerRequest): boolean {
   const { headers, caller } = request;

@@ -22,7 +22,7 @@ export interface BackupContents {
   readonly dir: string;
   /** Null if no snapshot could be read. */
   readonly clusterId: string | null;
-  /** The machine that wrote the snapshots: see `getSnapshotOwner`. Null if no snapshot could be read. */
+  /** The name of the state machine that wrote the snapshots. Null if no snapshot could be read. */
   readonly machine: string | null;
   /** Whether replaying log entries needs a `--machine` that was not given. If so, only snapshots can be restored. */
   readonly needsMachine: boolean;
@@ -70,7 +70,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   };
 }
 
-/** Returns the latest entry timestamp of a chain, or `snapshotTimeMs` if no entry has one. Null if a file is damaged. */
+/** Returns a chain's latest entry timestamp, or `snapshotTimeMs` if no entry has one. Null if a file is damaged. */
 async function readLastEntryTime(
   { entriesFiles }: RestoreChain,
   snapshotTimeMs: number | null,

@@ -31,7 +31,7 @@ export interface BackupListing {
    * whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
    */
   readonly anchors: readonly BackupSnapshotFile[];
-  /** Empty files that mark where the backup begins. The last marker's index is that of the oldest required snapshot. */
+  /** Empty files that mark where the backup begins. The last marker has the index of the oldest required snapshot. */
   readonly startMarkers: readonly { readonly path: string; readonly index: number }[];
   /** Markers for ranges of entries that the backup never received. The backup resumed with a snapshot at `last`. */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
@@ -90,7 +90,7 @@ function listFileNames(dir: string): Promise<string[]> {
   });
 }
 
-/** Repeats until two listings agree: while a backup runs, a listing can miss a new file yet include the next. */
+/** Lists until two listings agree. While a backup runs, one listing can miss a new file but include a newer file. */
 async function listUntilStable(dir: string): Promise<string[]> {
   let names = await listFileNames(dir);
   for (let listings = 1; listings < LISTING_ATTEMPTS_MAX; listings++) {
@@ -190,7 +190,7 @@ export function buildRestoreChain(
   for (const file of entriesFiles) {
     if (file.first > getLastIndex(files.at(-1)) + 1) break;
     if (file.last <= getLastIndex(files.at(-1))) continue;
-    // Drop the previous file if this one covers all the entries that it added to the chain.
+    // Drop the previous file if the chain has no gap without it.
     if (file.first <= getLastIndex(files.at(-2)) + 1) files.pop();
     files.push(file);
   }

@@ -65,7 +65,7 @@ export function getEntryTimeMs({ command }: Entry): number | undefined {
 
 export async function writeEntriesFile(dir: string, batch: EntryBatch, { isMerged = false } = {}): Promise<void> {
   const { after, entries, frames, stateHash } = batch;
-  // `after` may be a `ResumePoint`, whose other fields must not get into the header.
+  // Callers may pass an `after` with extra fields, which must not get into the header.
   const { clusterId, index, term } = after;
   const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: computeTimeRange(entries), stateHash };
   const line = `${JSON.stringify({ format: ENTRIES_FORMAT_NAME, version: ENTRIES_FORMAT_VERSION, ...header })}\n`;
@@ -91,9 +91,9 @@ export async function readEntriesHeader(file: EntriesFile): Promise<EntriesHeade
 }
 
 /**
- * Streams a snapshot into the backup, and writes the start marker if there is none. The file gets its name last,
- * because the index is known only once the snapshot has arrived. The file is discarded if `validate` throws. Throws
- * `unreachable` if the snapshot arrives damaged, and any error from `chunks`.
+ * Streams a snapshot into the backup. Also writes the start marker, which records where the backup begins, if there
+ * is none. Discards the snapshot if `validate` throws. Throws `unreachable` if the snapshot arrives damaged, and any
+ * error from `chunks`.
  */
 export async function writeBackupSnapshot(
   dir: string,
@@ -101,7 +101,7 @@ export async function writeBackupSnapshot(
   validate?: (info: SnapshotInfo) => Promise<void>,
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
-  // Index 0 is a placeholder until `choosePath` returns the real name.
+  // The index is known only once the snapshot has arrived, so 0 is a placeholder until `choosePath` names the file.
   await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
     async choosePath(temporaryPath) {
       info = await verifySnapshotFile(temporaryPath);
@@ -131,7 +131,7 @@ export async function readAnchor(dir: string, index: number): Promise<readonly E
   return stopReason === 'complete' && entries.at(-1)?.index === index ? entries : [];
 }
 
-/** Creates an empty marker file. Its name holds the information, so that no file ever has to change. */
+/** Creates an empty marker file. The file name holds the information, so that no backup file ever has to change. */
 export function writeMarker(path: string): Promise<void> {
   return writeBackupFile(path, []);
 }
@@ -215,7 +215,7 @@ function rethrowAsReadError({ path }: { readonly path: string }): (cause: unknow
   };
 }
 
-/** Entries would have to be applied to `snapshot`, but the code of its machine was not given. */
+/** Thrown if entries must be applied to `snapshot`, but the user gave no `--machine` file with the code to do so. */
 export class MachineNeededError extends RaftError {
   readonly snapshot: Snapshot;
 

@@ -18,13 +18,12 @@ import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, 
 const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
 /**
- * Checks that the backup knows at least one responding node, and records the new ones. Nodes are known by their
- * incarnations (random ids of data directories), because a recreated cluster has the same cluster id. `isProven`
- * skips the check if a matching log entry has already identified the cluster.
+ * Checks that the backup has seen at least one responding node before, and records the new nodes. The check compares
+ * incarnations (random ids of data directories), because a recreated cluster has the same cluster id. Set `isProven`
+ * to skip the check if a matching log entry has already identified the cluster.
  *
- * Each node is recorded as a marker file that the backup never deletes. Returns the path of one such file, so that the
- * caller can detect if `dir` is emptied later. Throws `configuration` if no node is known, or `unreachable` if a known
- * node may be among those that do not respond.
+ * Records each node as a permanent marker file, and returns the path of one marker: if that file disappears, `dir` was
+ * emptied. If all responding nodes are new, throws `configuration`, or `unreachable` if some member did not respond.
  */
 export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
@@ -70,9 +69,8 @@ export async function requireBackupMachine(clusterMachine: string, dir: string):
 }
 
 /**
- * Whether the cluster lacks the entry at a position that the backup has saved. Only the leader is checked, because
- * only it must have every committed entry (§5.4). False without a leader. The view must have been fetched after the
- * position was saved.
+ * Whether the cluster lacks an entry that the backup has saved. Checks only the leader, which must have every committed
+ * entry (§5.4). False without a leader. The caller must fetch the view after the entry was saved.
  */
 export function isClusterBehind({ leader }: ClusterView, { index, term }: ClusterLogPosition): boolean {
   return leader !== undefined && (leader.lastIndex < index || leader.term < term);

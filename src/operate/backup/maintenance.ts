@@ -17,13 +17,13 @@ const MERGE_FILES_MAX = 256;
 const MERGE_BYTES_MAX = 16 * 1024 * 1024;
 const SMALL_FILE_BYTES = 64 * 1024;
 
-/** A restore replays everything since the last snapshot, so this limits its duration. */
+/** These two limit how long a restore takes, because it replays all entries since the last snapshot. */
 const SNAPSHOT_AGE_MS_MAX = 24 * HOUR_MS;
 const SNAPSHOT_TRIGGER_BYTES_MIN = 64 * 1024 * 1024;
 
 /**
- * Whether the newest snapshot is too old, or the entries after it exceed both its size and a fixed minimum. `keepMs`
- * is the backup's retention period.
+ * Whether the newest snapshot is too old, or the entries after it take more bytes than both the snapshot and a fixed
+ * minimum. `keepMs` is the backup's retention period.
  */
 export async function isSnapshotDue(dir: string, nowMs: number, keepMs = Number.POSITIVE_INFINITY): Promise<boolean> {
   const backup = await listBackup(dir);

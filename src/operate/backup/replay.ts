@@ -22,7 +22,7 @@ export class BackupReplay {
 
   /** Omit `machine` for the key-value store. Throws `configuration` if `machine` cannot load the snapshot. */
   constructor(startSnapshot: Snapshot, machine?: MachineType) {
-    if (machine !== undefined) requireSnapshotOwner(startSnapshot, machine);
+    if (machine !== undefined) requireLoadableSnapshot(startSnapshot, machine);
     this.#mismatchHint = machine === undefined ? '' : MACHINE_MISMATCH_HINT;
     this.#startSnapshot = startSnapshot;
     this.#info = startSnapshot.info;
@@ -46,14 +46,14 @@ export class BackupReplay {
     return this.#replay?.hash;
   }
 
-  /** Like `stateHash`, but also for a state that is too large for a node to hash. */
+  /** Like `stateHash`, but also hashes a state so large that a node would not, and `stateHash` is undefined. */
   computeFullHash(): number | undefined {
     const replay = this.#replay;
     if (replay === undefined) return undefined;
     return replay.hash ?? hashBytes(INITIAL_HASH, decodeSessionSnapshot(replay.serializeState()).machineSnapshot);
   }
 
-  /** Whether the current state has matched a node's state hash. Also true if no entry has been replayed. */
+  /** Whether the current state matches a hash that a node reported. Also true if no entry was applied to a machine. */
   get isHashVerified(): boolean {
     return this.#isHashVerified || this.#replay === undefined;
   }
@@ -112,8 +112,8 @@ export class BackupReplay {
   }
 }
 
-/** Throws `configuration` if the snapshot is not of this machine. */
-function requireSnapshotOwner(snapshot: Snapshot, machine: MachineType): void {
+/** Throws `configuration` if another machine wrote the snapshot, or if `machine` cannot load snapshots. */
+function requireLoadableSnapshot(snapshot: Snapshot, machine: MachineType): void {
   const owner = getSnapshotMachineName(snapshot);
   if (!canOwnSnapshot(machine.name, owner))
     throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, [

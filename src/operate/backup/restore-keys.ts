@@ -31,7 +31,7 @@ export interface KeyComparison {
   readonly leasedKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasMatchingKeys: boolean;
-  /** Whether the snapshot is not an earlier state of the live cluster. A recreated cluster can have the same id. */
+  /** Whether the backup comes from another cluster. A recreated cluster can reuse the id, so keys are compared too. */
   readonly isOtherCluster: boolean;
 }
 
@@ -69,7 +69,7 @@ export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, pr
     backupSnapshot.info.index > liveSnapshot.info.index;
   for (const { key, value, index } of liveState.items) {
     const item = savedItems.get(key);
-    // If both have the same history, a key last written before the snapshot must be identical in the snapshot.
+    // In the same cluster, a live key that was last written before the backup must be identical in the backup.
     isOtherCluster ||= index <= backupSnapshot.info.index && (item?.index !== index || item.value !== value);
     if (!key.startsWith(prefix)) continue;
     if (item?.value === value) differences.delete(key);

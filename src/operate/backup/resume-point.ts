@@ -16,9 +16,8 @@ import {
 /** The last log position in a backup, from which the backup continues. */
 export interface ResumePoint extends ClusterLogPosition {
   /**
-   * The backup's last entries, starting with the last one that has a timestamp. If a cluster's log has the same bytes
-   * there, it has the same history. Entries without a timestamp would not prove that: they can be identical in two
-   * different histories. Empty if the backup does not have these entries.
+   * The backup's entries from the last timestamped one on; empty if the backup lacks them. A cluster whose log has the
+   * same entries has the same history. The timestamp is the proof: entries without one can match across histories.
    */
   readonly tail: readonly Entry[];
   /** The snapshot at this position. Set only if no file of log entries ends here. */
@@ -37,7 +36,7 @@ export function advanceResumePoint({ clusterId, tail }: ResumePoint, entries: re
   return { clusterId, index, term, tail: sliceFromLastTimestamp([...tail, ...entries]) };
 }
 
-/** Reads the resume point at `index`, which must be the last index of some file. Throws `damaged`. */
+/** Reads the resume point at `index`, at which a snapshot or a file of entries must end. Throws `damaged`. */
 export async function readResumePoint(backup: BackupListing, index: number): Promise<ResumePoint> {
   const file = backup.entriesFiles.findLast(({ last }) => last === index);
   if (file === undefined) {
@@ -47,7 +46,7 @@ export async function readResumePoint(backup: BackupListing, index: number): Pro
     );
     const snapshot = await readBackupSnapshotInfo(snapshotFile).catch(rethrowWithRemovalAdvice(snapshotFile));
     const { clusterId, term } = snapshot;
-    // The anchor is a file that holds the last entries up to the snapshot's index.
+    // A snapshot's "anchor" is a separate file that holds its `tail`.
     return { clusterId, index, term, tail: await readAnchor(backup.dir, index), snapshot };
   }
   const { after, entries } = await readEntriesFile(file).catch(rethrowWithRemovalAdvice(file));

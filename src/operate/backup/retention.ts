@@ -21,7 +21,7 @@ import {
 import { statOrEmpty, sumFileSizes } from './maintenance.ts';
 import { findRestoreProblem } from './state-at.ts';
 
-/** A smaller difference between a file's age and its entries' age is not reported. */
+/** A file's age and the age of its entries may differ by this much before the clocks are reported to disagree. */
 const CLOCK_SKEW_TOLERANCE_MS = 60_000;
 
 /** The current Unix time in milliseconds, on two clocks. */
@@ -59,7 +59,7 @@ export class Retention {
       const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
       if ((await findRestoreProblem(backup, baseSnapshot, nextIndex, machine)) !== undefined) continue;
       const bytes = await sumFileSizes(expiredFiles);
-      // The start marker names the oldest required snapshot. Move it first, or deleted files could seem lost.
+      // The start marker names the oldest required snapshot. Move it first, or a crash here would look like data loss.
       await moveStartMarker(backup, baseSnapshot.index);
       for (const { path } of expiredFiles) await rm(path, { force: true });
       this.#report({
@@ -73,7 +73,7 @@ export class Retention {
     }
   }
 
-  /** Whether both a snapshot's file time and its timestamp have expired. Emits a `kept` event if they disagree. */
+  /** Whether both a snapshot's file time and its timestamp have expired. Reports a `kept` event if only one has. */
   async #isExpired(
     { path, index }: BackupSnapshotFile,
     snapshotTimeMs: number,
@@ -108,7 +108,7 @@ export class Retention {
     }
     for (const file of backup.entriesFiles) {
       if (file.last > baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
-      // Also check the file's latest entry timestamp, because a file merged from older files is newer than its entries.
+      // Merging old files creates a recent file with old entries. So also check the latest entry's time, `timesMs[1]`.
       const header = await readEntriesHeader(file).catch(returnIfDamagedOrMissing);
       if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
     }
@@ -121,7 +121,7 @@ function findFilesBefore(
   baseSnapshot: BackupSnapshotFile,
 ): readonly { readonly path: string }[] {
   return [
-    // The last start marker is renamed, not deleted.
+    // Skip the last start marker (the file that names the oldest required snapshot): `moveStartMarker` renames it.
     ...[...snapshots, ...anchors, ...startMarkers.slice(0, -1)].filter(({ index }) => index < baseSnapshot.index),
     ...[...entriesFiles, ...gaps].filter(({ last }) => last <= baseSnapshot.index),
   ];
@@ -129,8 +129,8 @@ function findFilesBefore(
 
 /**
  * Returns a snapshot's time, or null if unknown. Prefers the timestamp in its anchor (the saved copy of its last
- * entries). The snapshot itself records the highest timestamp in the log, which stays too high once a leader's clock
- * has been ahead.
+ * entries). The snapshot itself records the highest timestamp so far, which is too high if any earlier leader's clock
+ * was ahead.
  */
 async function readSnapshotTime({ dir }: BackupListing, snapshot: BackupSnapshotFile): Promise<number | null> {
   const [timestampedEntry] = await readAnchor(dir, snapshot.index);

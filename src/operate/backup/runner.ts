@@ -85,9 +85,9 @@ class BackupRunner {
   #state: 'starting' | 'following' | 'waiting' = 'starting';
   #fetchQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
-  /** Set if `options.machine` cannot replay the log. The backup keeps saving entries, and `finish` throws this. */
+  /** Set if `options.machine` cannot replay the log. The backup keeps saving entries, and `finish` throws it. */
   #outdatedMachineError: WrongMachineError | undefined;
-  /** -Infinity if the last fetch failed. */
+  /** -Infinity before the first fetch and after a failed one, so that the next fetch checks the cluster again. */
   #lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
   #lastSuccessAtMs = performance.now();
   #lastTestRestoreAtMs = Number.NEGATIVE_INFINITY;
@@ -100,7 +100,7 @@ class BackupRunner {
     this.#retention = keepMs === undefined ? undefined : new Retention(dir, keepMs, report);
   }
 
-  /** The loops run concurrently, so that a snapshot download does not delay entries. If one fails, both stop. */
+  /** Fetches and maintenance run concurrently, so a snapshot download delays no entries. If one fails, both stop. */
   async run(): Promise<void> {
     const loopExited = new AbortController();
     const stopSignal = AbortSignal.any([this.#options.stopSignal, loopExited.signal]);
@@ -263,7 +263,7 @@ class BackupRunner {
     return problem?.message;
   }
 
-  /** A `catch` handler. If upgraded nodes log a command that `options.machine` lacks, the backup must keep running. */
+  /** Keeps the backup running if upgraded nodes log a command that `options.machine` lacks. Rethrows other errors. */
   #recordOutdatedMachine(error: unknown): undefined {
     if (!(error instanceof WrongMachineError)) throw error;
     if (this.#outdatedMachineError === undefined) this.#options.report({ type: 'not-replayed', reason: error.message });

@@ -14,7 +14,7 @@ import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { sliceFromLastTimestamp } from './resume-point.ts';
 
-/** How long a node may send nothing before the next is tried. Doubles if no node can serve the request. */
+/** How long a node may be silent before the next node is tried. The timeout doubles if no node serves the request. */
 const READ_TIMEOUT_MS = { min: 500, max: 16_000 } as const;
 
 /** How long to wait for an unreachable node that may still have entries that the others have compacted. */
@@ -41,7 +41,7 @@ export class BackupSource {
   #readTimeoutMs: number = READ_TIMEOUT_MS.min;
   /** The highest commit index that any node has reported. `refreshMembers` lowers it after a rollback. */
   #highestCommitIndex = 0;
-  /** Since when reads have failed with `compacted` while some node was unreachable. */
+  /** When reads began to fail with `compacted` while some node was unreachable. */
   #compactedSinceMs: number | undefined;
 
   constructor(targetCluster: TargetCluster, view: ClusterView) {
@@ -56,9 +56,8 @@ export class BackupSource {
   }
 
   /**
-   * Fetches a page of entries starting at `from`, from a node that has at least the entries up to
-   * `requirements.throughIndex`. The page is empty if there are no more entries. Throws `compacted` if no responding
-   * node still has the entry at `from`.
+   * Fetches a page of entries that starts at `from`. The page is empty if there are no more entries. Throws `compacted`
+   * if no responding node still has the entry at `from`.
    */
   async readPage(from: number, requirements: PageRequirements = { throughIndex: from - 1 }): Promise<FetchedLog> {
     for (;;) {
@@ -91,7 +90,7 @@ export class BackupSource {
     return { ...page, entries: page.entries.slice(tail.length), frames: page.frames.subarray(tailBytes) };
   }
 
-  /** Fetches the entries from the last timestamped one up to `throughIndex`. Empty if no node can serve them. */
+  /** Fetches the entries up to `throughIndex`, starting at the last one with a timestamp. Empty if unavailable. */
   async readTail(throughIndex: number): Promise<readonly Entry[]> {
     for (let from = throughIndex; from > 0; from--) {
       const page = await this.readPage(from, { throughIndex }).catch(ignoreCompactedOrUnsupported);
@@ -102,7 +101,10 @@ export class BackupSource {
     return [];
   }
 
-  /** Guards pruning against a fast local clock. Asks all nodes, as one may share that clock. NaN if none responds. */
+  /**
+   * Returns the earliest time on any node's clock, or NaN if no node responds. This keeps a fast local clock from
+   * pruning files too early. Asks all nodes, because one of them may share the local clock.
+   */
   async readEarliestClockMs(): Promise<number> {
     const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_READ_TIMEOUT_MS };
     const pages = await Promise.all(
@@ -154,7 +156,7 @@ export class BackupSource {
     this.#agents.destroy();
   }
 
-  /** Returns an error if the node has no leader or lacks required entries. Also records its commit index. */
+  /** Returns an error if the node is stale: it has no leader or lacks required entries. Records its commit index. */
   #findStalenessError(
     server: string,
     { entries, commitIndex }: FetchedLog,
@@ -202,7 +204,7 @@ function rankServers({ answers, known }: ClusterView): string[] {
     .map(({ url }) => url);
 }
 
-/** Reports a node's rejection only if no other node has failed with a listed code, such as a temporary outage. */
+/** Prefers a compaction or a temporary outage to any other failure, such as one node's rejection of this client. */
 function pickFailureToReport(failures: readonly RaftError[]): RaftError {
   const preferredCodes = ['compacted', 'no-leader', 'unreachable', 'stopping'];
   const [preferred] = preferredCodes.flatMap((code) => failures.filter((failure) => failure.code === code));

@@ -84,8 +84,8 @@ async function replayTo<T>(
 
 /**
  * Continues the replay up to the next state hash that a node recorded, if the files reach one. In a backup written by
- * release 0.2.0, the entries after a snapshot can come from a diverged log, and only that hash reveals it. Throws
- * `damaged`.
+ * release 0.2.0, the entries after a snapshot can come from a diverged log, which only a hash mismatch reveals.
+ * Throws `damaged`.
  */
 async function replayToNextHash(replay: BackupReplay, { entriesFiles }: RestoreChain): Promise<void> {
   for (const file of entriesFiles.filter(({ last }) => last > replay.info.index)) {
@@ -147,8 +147,8 @@ async function feedTimestamps(
 type EntryTime = readonly [index: number, timeMs: number];
 
 /**
- * Returns the timestamps in `file` that the search needs. If the header's time range shows that the log does not
- * cross the target time in this file, reads nothing more.
+ * Returns the timestamps in `file` that the search needs. Reads the entries only if the header's time range shows
+ * that the timestamps may pass the target time in this file.
  */
 async function readEntryTimes(
   file: EntriesFile,

@@ -18,7 +18,7 @@ import { BackupReplay } from './replay.ts';
 export interface BackupVerifyResult extends BackupContents {
   readonly ok: boolean;
   readonly problems: readonly string[];
-  /** How many times the replayed state matched a node's state hash. 0 if the code of the machine is missing. */
+  /** How many times the replayed state matched a node's state hash or a snapshot. 0 if `needsMachine` is set. */
   readonly hashes: number;
 }
 
@@ -26,8 +26,8 @@ type ProgressCallback = (doneBytes: number, totalBytes: number) => void;
 
 /**
  * Reads every file, replays the entries, and compares the state with the nodes' state hashes and with later
- * snapshots. Skips files that a running backup deletes meanwhile, but throws `no-such-file` if the latest state
- * needed one of them.
+ * snapshots. Skips files that a running backup deletes meanwhile, but throws `no-such-file` if the replay then
+ * cannot reach the last index.
  */
 export function verifyBackup(
   backup: BackupListing,
@@ -148,7 +148,7 @@ class BackupVerifier {
     this.#replay = snapshotState;
   }
 
-  /** Extends the last restorable range to the replayed index. Call it only if no later hash can refute that state. */
+  /** Extends the last restorable range to the replayed index. Do not call it while that state awaits a hash check. */
   #extendLastRange(): void {
     const [range, info] = [this.#ranges.at(-1), this.#replay?.info];
     if (range !== undefined && info !== undefined && info.index > range.to.index)

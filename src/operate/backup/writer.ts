@@ -58,7 +58,7 @@ export class BackupWriter {
     });
   }
 
-  /** Adopts the progress of another backup process. Throws `configuration` if its files have another cluster id. */
+  /** Advances the resume point past files that another process wrote. Throws `configuration` for another cluster id. */
   async #reloadAndCheckResumePoint(): Promise<void> {
     this.throwIfDirectoryGone();
     const backup = await listBackup(this.#dir);
@@ -80,7 +80,7 @@ export class BackupWriter {
     const historyMatch = resumePoint && (await this.#canProveSameHistory(resumePoint).catch(returnIfOutage));
     this.throwIfDirectoryGone();
     // Check the nodes before throwing an outage error, because a recreated cluster without a leader also looks like
-    // an outage. If the history matches, the cluster is identified, and all its nodes may be new.
+    // an outage. A matching history proves the cluster's identity, even if the backup knows none of its nodes.
     this.#markerPath = await verifyAndRecordNodes(this.#dir, view, { isProven: historyMatch === true });
     if (historyMatch instanceof RaftError) throw historyMatch;
   }
@@ -114,8 +114,8 @@ export class BackupWriter {
   }
 
   /**
-   * Whether an idle cluster still has no new entries. This shortcut avoids an expensive history check: a large tail
-   * would be refetched, and an empty one would need a snapshot. For a small tail, it always returns false.
+   * Whether an idle cluster still has no new entries. Lets the caller skip the history check, which refetches a large
+   * tail, or downloads a snapshot if the tail is empty. Always false for a small tail, which is cheap to check.
    */
   async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
     const isComparisonCheap = resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
@@ -139,7 +139,7 @@ export class BackupWriter {
     });
     const { clusterId, index, term } = snapshot;
     const { entriesFiles, gaps, startMarkers } = await listBackup(this.#dir);
-    // A gap marks entries that were never saved. Start it after the highest saved entry, so that it hides no lost file.
+    // Start the gap (entries never saved) after the highest saved index, so that a lost file is not taken for a gap.
     const gapStartIndex =
       1 + [...entriesFiles, ...gaps].reduce((max, { last }) => Math.max(max, last), startMarkers.at(-1)?.index ?? 0);
     if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));
@@ -192,14 +192,14 @@ export class BackupWriter {
       if (resumePoint instanceof RaftError) return;
       const page = await this.#source.readAfter(resumePoint.tail);
       if (page === undefined || page.entries.length === 0) return;
-      // Check the cluster again, because the page must also match the files after it.
+      // The page continues the files before the lost one. Check that the cluster also has the later files' history.
       await this.checkCluster();
       await writeEntriesFile(this.#dir, { ...page, after: resumePoint });
     }
   }
 }
 
-/** A fresh snapshot contains every acknowledged write, so it is behind the backup only in another history. */
+/** A fresh snapshot contains every acknowledged write. If it is older than the backup, the histories differ. */
 function canSnapshotFollow(info: SnapshotInfo, { index, term, snapshot }: ResumePoint): boolean {
   if (info.index !== index) return info.index > index && info.term >= term;
   return info.term === term && (snapshot === undefined || snapshot.timeMs === info.timeMs);

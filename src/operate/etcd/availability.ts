@@ -25,7 +25,7 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const disconnectedFollowers = servingVoters.filter(
     (member) => member.isMissingPeerTraffic && member !== observation.leader,
   );
-  // Disconnected followers cannot vote for each other, so only one of several counts. A single one does not count.
+  // Disconnected followers cannot vote for each other, so exclude all but one. If there is only one, exclude it.
   const excludedCount = disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
     voterCount,
@@ -46,7 +46,7 @@ export function classifyEtcdWrites(observation: EtcdObservation): ClusterOvervie
   const { voterCount, quorum, servingVoters, notServingVoters } = computeAvailability(observation);
   if (servingVoters.length >= quorum) return 'accepted';
   const { members } = observation;
-  // No member was identified, and the given addresses may be only a minority.
+  // If no member has reported an id, the cluster's size is unknown: the user's addresses may be only a minority.
   if (members.every(({ id }) => id === null)) return 'unknown';
   // If all members refuse connections, no peer can confirm that they are down, but clients have nowhere to write.
   const refusesConnections = ({ probeFailure, clientUrls }: EtcdMember) =>

@@ -12,7 +12,7 @@ import { ETCD_REQUESTS } from './requests.ts';
 
 const PROBE_TIMEOUT_MS = 1_000;
 
-/** etcd's registered port. If nothing responds, it is the only hint that the program is etcd. */
+/** etcd's registered port. If no address responds, the port is the only hint that the program is etcd. */
 const ETCD_PORT = '2379';
 
 /** What Consul, Nomad or Vault reports about itself without a token, and the commands of its CLI that show more. */
@@ -110,7 +110,7 @@ function toHttpsUrl(url: string): string {
   return url.replace(/^http:/, 'https:');
 }
 
-/** Probes for Consul, Nomad or Vault. `unverifiedClient` accepts any certificate, so it only identifies them. */
+/** Probes for Consul, Nomad or Vault. Only the program's name is read through `unverifiedClient`. */
 async function probeHashicorpServer(
   url: string,
   unverifiedClient: MemberClient,

@@ -13,7 +13,7 @@ import * as performanceRules from './rules/performance-rules.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
-/** Certificates with at most this lifetime are assumed to be renewed automatically. */
+/** Certificates with at most this lifetime are assumed to be renewed automatically, so the warning comes later. */
 const SHORT_LIFETIME_MS = 7 * DAY_MS;
 
 function shouldWarnOfExpiry(validity: Validity, nowMs: number): boolean {

@@ -28,7 +28,7 @@ const SECOND_READING_DELAY_MS = 1_000;
 const ELECTION_WAIT_MS = 2_500;
 const ELECTION_POLL_MS = 500;
 
-/** Why a member withholds its status if no login has succeeded yet: etcd needs a leader to log a user in. */
+/** The reason shown if a member withholds its status and no login has succeeded: a login needs a leader. */
 const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
 
 export interface EtcdTarget {
@@ -46,7 +46,7 @@ export class EtcdWatcher {
   /** The latest poll result for each address. */
   readonly #poller = new Poller<MemberPollResult>();
   readonly #login: EtcdLogin | undefined;
-  /** Incremented whenever the members' data may have changed, so that their data hashes are fetched again. */
+  /** Incremented whenever the data may have changed. During a `CORRUPT` alarm, polls then refetch its hash. */
   #hashGeneration = 0;
   #lastObservation: EtcdObservation | undefined;
   /** When this watcher last saw the leader change. Undefined if it has seen no change. */

@@ -9,7 +9,7 @@ export interface EtcdctlOptions {
   readonly flagsFromEnvironment: readonly string[];
 }
 
-/** `etcdctl` exits if both a flag and its variable are set, so settings from the environment stay variables. */
+/** Writes settings from the environment as variables, because `etcdctl` fails if a flag repeats a set variable. */
 export function formatEtcdctlCommand(
   { flags, flagsFromEnvironment }: EtcdctlOptions,
   members: readonly EtcdMember[],
@@ -29,7 +29,7 @@ export function formatEtcdctlCommand(
 
 /**
  * Makes the suggested commands log in as root; `etcdctl` prompts for the password. Changes nothing if `ETCDCTL_USER`
- * is set: this program does not log in with that variable, so its user may well have enough rights.
+ * is set: our own requests do not log in as that user, so their rejection does not show that the user lacks rights.
  */
 export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
   return options.flagsFromEnvironment.includes('user')

@@ -18,7 +18,7 @@ export function collectEtcdEvents(
   if (previous !== undefined && leader !== null && leader.id !== previous.leader?.id) {
     const term = Math.max(0, ...members.map(({ reported }) => reported?.term ?? 0));
     const base = { atMs, node: leader.name };
-    // Use `other` if the term is unknown: consumers take a `role` event without a term for the loss of a leader.
+    // Use `other` if the term is unknown: a `role` event without a term means that the node lost its leader.
     events.push(
       term === 0
         ? { ...base, type: 'other', message: 'became leader' }

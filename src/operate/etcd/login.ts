@@ -40,7 +40,7 @@ export class EtcdLogin {
    * or no member can authenticate. Throws `not-permitted` if the name or password is rejected.
    */
   async renew(rejectedToken: string | undefined): Promise<void> {
-    // Another caller has already renewed it: requests to all members fail together, but one login is enough.
+    // Requests to all members fail together, so another caller may already have renewed the token.
     if (this.#token !== rejectedToken) return;
     if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptAtMs >= RETRY_INTERVAL_MS) {
       this.#lastAttemptAtMs = performance.now();
@@ -55,7 +55,7 @@ export class EtcdLogin {
     const request = buildLoginRequest(this.#credentials);
     for (const url of this.#urls) {
       const exchange = await this.#client.send(url, request, { timeoutMs: LOGIN_TIMEOUT_MS });
-      // Try the next member: one without a leader cannot authenticate.
+      // This member may be down or have no leader, which a login needs. Try the next member.
       if (exchange.type === 'failed' || exchange.status >= 500) continue;
       const json = tryParseJsonBytes(exchange.body);
       const token = getField(json, 'token');

@@ -77,7 +77,7 @@ export interface DurationHistogram {
   readonly findQuantileBucket: (quantile: number) => readonly [fromMs: number, toMs: number] | undefined;
 }
 
-/** Covers the time between two readings, or since the process started. `to` selects one peer by its member id. */
+/** Counts the samples since `previous`, or without it since etcd started. `to` selects one peer by its member id. */
 export function computeHistogram(
   previous: MetricsReading | undefined,
   current: MetricsReading | undefined,

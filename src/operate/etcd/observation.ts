@@ -13,7 +13,7 @@ import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */
 export interface DataHash {
-  /** Our count of possible data changes, not etcd's. Only hashes of the same generation and revision are comparable. */
+  /** Our poller increments this when the data may have changed. Compare only hashes of one generation and revision. */
   readonly generation: number;
   readonly revision?: string;
   /** Undefined if the member did not return the hash in time. */
@@ -76,7 +76,7 @@ export interface EtcdMember extends ObservedNode {
   readonly clientUrls: readonly string[];
   /** Whether responding members receive messages from this one; null if unknown. */
   readonly isHeard: boolean | null;
-  /** Equals `isHeard` if that is known. Otherwise false if all peers report no connection to it, or else null. */
+  /** Like `isHeard`, but false instead of null if all peers report that they have no connection to this member. */
   readonly isConnected: boolean | null;
   /** Whether this member receives nothing from at least one running peer. */
   readonly isMissingPeerTraffic: boolean;
@@ -108,7 +108,7 @@ export interface EtcdObservation {
   /** Whether some member follows a leader, even if it does not report which. */
   readonly hasLeader: boolean;
   readonly alarms: readonly EtcdAlarm[];
-  /** The number of members known only from peer metrics, without a list entry or an address. */
+  /** The number of members that appear only in other members' metrics. Always 0 if there is a member list. */
   readonly unknownPeerCount: number;
   /** Responses of members that were removed but do not know it yet. */
   readonly removedResults: readonly MemberPollResult[];
@@ -236,7 +236,7 @@ export function getActivePeerSamples(pollResult: MemberPollResult | undefined): 
   return getLatestMetrics(pollResult)?.get('etcd_network_active_peers') ?? [];
 }
 
-/** Counts peers that appear only in the metrics. These include removed members, so prefer a member list. */
+/** Counts peers that appear only in the metrics. The count includes removed members, so it is only a fallback. */
 function countUnknownPeers(activePeerSamples: readonly MetricSample[], knownIds: ReadonlySet<string>): number {
   const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
   return [...peerIds].filter((id) => !knownIds.has(id)).length;
@@ -262,9 +262,9 @@ function findMajorityGroups(pollResults: readonly MemberPollResult[]): readonly 
       const memberList = group.find(({ members }) => members !== undefined)?.members ?? [];
       const voters = memberList.filter(({ isLearner }) => !isLearner);
       const supporterCount = voters.filter(({ id }) => leaderIdByMember.get(id) === leaderId).length;
-      return supporterCount >= getQuorumSize(voters.length) ? [{ group, votes: supporterCount }] : [];
+      return supporterCount >= getQuorumSize(voters.length) ? [{ group, supporterCount }] : [];
     })
-    .sort((a, b) => b.votes - a.votes)
+    .sort((a, b) => b.supporterCount - a.supporterCount)
     .map(({ group }) => group);
 }
 
@@ -293,7 +293,7 @@ function collectReportedState(id: string, { status, readings }: MemberPollResult
   };
 }
 
-/** Trusts the member with the highest term: a partitioned leader may still report itself in an earlier one. */
+/** Trusts the member with the highest term: a partitioned leader may still claim to lead an earlier term. */
 function findLeaderId(reportedStates: readonly ReportedState[]): string | null {
   const withLeader = reportedStates.filter(({ leaderId }) => leaderId !== null);
   const [first] = withLeader.toSorted(
@@ -308,7 +308,7 @@ function hasLostLeadership(
   members: readonly EtcdMember[],
 ): boolean {
   if (reported === null) return false;
-  // `isConnected` is the peers' view. Check the leader's view too: a connection in either direction keeps it leading.
+  // `isConnected` is the peers' view. Check the leader's view too: it is isolated only if both views agree.
   const isIsolated = isConnected === false && getActivePeerSamples(pollResult).every(({ value }) => value === 0);
   return reported.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
 }

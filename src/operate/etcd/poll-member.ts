@@ -12,7 +12,7 @@ import type { DataHash, MemberPollResult } from './observation.ts';
 import { ETCD_REQUESTS } from './requests.ts';
 import { parseAlarms, parseEtcdStatus, parseMemberList } from './responses.ts';
 
-/** How long scrapes of `/metrics` are retained: one minute, plus one earlier scrape. */
+/** How long readings (scrapes of `/metrics`) are retained: one minute, plus one earlier scrape. */
 const READINGS_RETENTION_MS = 65_000;
 
 export interface PollMemberOptions {
@@ -20,7 +20,7 @@ export interface PollMemberOptions {
   readonly token?: string | undefined;
   /** Metrics younger than this are reused, because fetching them costs a member ten times as much as its status. */
   readonly metricsMaxAgeMs: number;
-  /** Increases when the members' data may have changed. During a `CORRUPT` alarm, their hashes are then refetched. */
+  /** Increases when the data may have changed. During a `CORRUPT` alarm, a new value refetches the data hash. */
   readonly hashGeneration: number;
 }
 
@@ -74,7 +74,7 @@ export async function pollMember(
   };
 }
 
-/** Whether the member requires a login or a new token. False while it has no leader, because a login would fail. */
+/** Whether the member withholds its status until a (new) login. False without a leader, as a login would fail. */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
   const isLoginRequired = refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
   return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;

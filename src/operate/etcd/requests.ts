@@ -30,7 +30,7 @@ export const ETCD_REQUESTS = {
 
 export type EtcdCredentials = { readonly name: string; readonly password: string };
 
-/** A login appends a log entry, so it is sent only if the user gives credentials, and once per token. */
+/** A login appends a log entry, so it is sent only if the user gives credentials, and its auth token is reused. */
 export function buildLoginRequest({ name, password }: EtcdCredentials): MemberRequest {
   const body = JSON.stringify({ name, password });
   return { method: 'POST', path: '/v3/auth/authenticate', body, bytesMax: 64 * KIB, writes: true };

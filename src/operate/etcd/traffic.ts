@@ -63,7 +63,7 @@ export function hasNoPeerTraffic(readings: readonly MetricsReading[]): boolean {
   return measureReceivedBytes(readings, '0', KEEP_ALIVE_INTERVAL_MS + JITTER_MS)?.bytes === 0;
 }
 
-/** Whether a member has been up since `sinceMs`. A member that fails a poll loses its earlier `readings`. */
+/** Whether a member has been up since `sinceMs`. Its `readings` go back only to the last poll that it failed. */
 function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): boolean {
   // Allow 500 ms, because the members are not all scraped at the same instant.
   const readingAtStart = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);

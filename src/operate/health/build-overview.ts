@@ -102,7 +102,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   };
 }
 
-/** Merges the nodes' per-second metrics. A write rate is null if the node that led then has exited and so lost it. */
+/** Merges the nodes' per-second metrics. A leader that exits loses its metrics, so its write rates become null. */
 function buildRecentHistory(
   nodes: readonly ObservedNode[],
   { atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>,

@@ -5,7 +5,7 @@ import type { ClusterEvent } from './overview.ts';
 
 export const OVERVIEW_EVENTS_MAX = 50;
 
-/** Merges all nodes' events, newest first. Lists a new leader or configuration once, though all report it. */
+/** Merges all nodes' events, newest first. Every node reports a new leader or configuration, but it is listed once. */
 export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
   const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
@@ -48,7 +48,7 @@ function estimateDowntimeMs(
   nodes: readonly ObservedNode[],
 ): number | undefined {
   const lastHeardTimesMs = nodes.flatMap(({ report }) => {
-    // `lastMs`: time since the peer saw the node return from a restart. `lastAwayMs`: how long it had been down.
+    // `lastMs`: time since the peer saw the node return from a restart. `lastAwayMs`: how long the node was down.
     const { lastMs, lastAwayMs } = report?.stats.peers.find((peer) => peer.id === id)?.restarts ?? {};
     if (report === null || lastMs == null || lastAwayMs === undefined) return [];
     const returnedAtMs = report.stats.atMs - lastMs;

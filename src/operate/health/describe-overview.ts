@@ -22,7 +22,7 @@ export function formatNodeRole(node: NodeOverview, leaderId: string | null): str
     case 'stopped':
       return 'down';
     case 'paused':
-    case 'silent':
+    case 'silent': // Accepts connections, but does not respond.
     case 'starting':
       return state;
     case 'unreachable':

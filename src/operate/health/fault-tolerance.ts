@@ -19,8 +19,8 @@ export interface PotentialLeader {
 }
 
 /**
- * Limit on the sets of failed nodes that are searched, enough for all subsets of nine voters. With more voters and
- * many broken links, the result may be too low, but never too high.
+ * The search tries at most this many sets of failed nodes, which covers all subsets of nine voters. With more voters
+ * and many broken links, the computed tolerance may be too low, but never too high.
  */
 const FAILURE_SETS_MAX = 2 ** 9;
 
@@ -77,7 +77,7 @@ export function listPotentialLeaders(observation: Observation): readonly Potenti
     });
 }
 
-/** Whether a node can do its part in a failover in time. A rejected certificate prevents new connections. */
+/** Whether a node would respond promptly in a failover. With a rejected certificate, it cannot get new connections. */
 function isReadyForFailover(node: ObservedNode): boolean {
   if (node.report === null) return !hasProbeFailure(node, 'forbidden');
   return !isStalling(node) && node.report.stats.writingForMs < STUCK_WRITE_MS;

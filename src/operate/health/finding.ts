@@ -17,9 +17,9 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 }
 
 /**
- * A next step for the user: a text that is shown as it is, or the arguments of a `raft` command. `localClusterArgs`
- * need a local cluster. `authorityArgs` need the directory of the certificate authority, which is appended to them.
- * If the cluster is not local or that directory is unknown, respectively, `fallbackText` is shown instead.
+ * A next step for the user: plain text, or the arguments of a `raft` command. `fallbackText` replaces the command if
+ * it cannot be used: `localClusterArgs` need a local cluster, and `authorityArgs` need the directory of the
+ * certificate authority, which is appended to them.
  */
 export type Suggestion =
   | string
@@ -43,7 +43,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
   const others = nodes.filter(
     (node) => !paused.includes(node) && !withOwnSuggestions.includes(node) && node.state !== 'starting',
   );
-  // Only processes of a local cluster are known to be stopped. Such a cluster may also have remote members.
+  // `cluster start` starts only local processes, which are reported as `stopped`. Other members may be remote.
   const stopped = others.filter((node) => hasProbeFailure(node, 'stopped'));
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
   const notListening = others.filter((node) => !hasProbeFailure(node, 'stopped', ...NO_RESPONSE_FAILURES));
@@ -96,7 +96,7 @@ function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
   return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${runs}.`;
 }
 
-/** Describes nodes without a report, grouped by failure: `node1 is paused, node2 and node3 are down`. */
+/** Describes nodes that sent no status, grouped by failure: `node1 is paused, node2 and node3 are down`. */
 export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
   // A node with an error message of its own gets its own group.
   const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined =>

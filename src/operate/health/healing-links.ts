@@ -9,7 +9,7 @@ export class HealedLinkFilter {
   #blockedLinks: readonly BlockedLink[] = [];
   #recentlyHealed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
 
-  /** Removes recently healed links from `results`. `blockedLinks` are those that the user still blocks. */
+  /** Removes the statistics of recently healed links from `results`. The user still blocks `blockedLinks`. */
   dropStaleLinks(
     results: readonly ProbeResult[],
     blockedLinks: readonly BlockedLink[],

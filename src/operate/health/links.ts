@@ -3,7 +3,7 @@
 import type { Observation, ObservedNode } from './observation.ts';
 import type { CutLink } from './overview.ts';
 
-/** A link is broken after this long without a response, the time for three handshakes. */
+/** A link is broken after this long (three handshakes) without a response. */
 const LINK_TIMEOUT_MS = 3_000;
 
 /**
@@ -38,17 +38,18 @@ export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink
 function isLinkUp(
   from: ObservedNode,
   to: ObservedNode,
-  lastSuccessKey: 'reachedMs' | 'acceptedMs',
+  sinceSuccessKey: 'reachedMs' | 'acceptedMs',
 ): boolean | undefined {
   const link = from.report?.stats.links?.find(({ id }) => id === to.id);
+  // `isLate`: the node has not answered the latest poll yet, so its report is from an earlier poll.
   if (link === undefined || from.isLate || to.isLate) return undefined;
-  const sinceSuccessMs = link[lastSuccessKey];
+  const sinceSuccessMs = link[sinceSuccessKey];
   if (sinceSuccessMs !== null && sinceSuccessMs < LINK_TIMEOUT_MS) return true;
   // `greetedForMs` is how long `from` has been sending handshakes to `to`. It may be too early to tell.
   return link.greetedForMs < LINK_TIMEOUT_MS || !hasRunLongEnough(to) ? undefined : false;
 }
 
-/** Whether a node has run long enough since its start or last pause for its peers to have heard from it. */
+/** Whether a node has run long enough since its start or last pause to be heard by its peers. True if unknown. */
 export function hasRunLongEnough({ report }: ObservedNode): boolean {
   if (report === null) return true;
   // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. Old releases report no links.

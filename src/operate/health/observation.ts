@@ -23,7 +23,7 @@ export interface ProbeResult {
   readonly response: NodeProbeResult | ProbeFailure;
   /** When the address last returned a report, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
-  /** Undefined without a report. */
+  /** The offset of the node's clock; undefined if the probe returned no report. */
   readonly clock?: ClockOffset | undefined;
 }
 
@@ -135,13 +135,13 @@ export interface DuplicateProcess {
 
 export interface ObservationContext
   extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors'>> {
-  /** The nodes in the local cluster's directory, by which unresponsive addresses are identified. */
+  /** The nodes in the local cluster's directory. They supply the id and name for an address that does not respond. */
   readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
   readonly clusterId?: string | undefined;
 }
 
-/** Builds the observation of a poll. The configurations that nodes report identify the unresponsive addresses. */
+/** Builds the observation of a poll. An address that does not respond gets its id from the reported configurations. */
 export function buildObservation(
   results: readonly ProbeResult[],
   context: ObservationContext,
@@ -182,7 +182,7 @@ export function buildObservation(
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
   const statuses = reports.map(({ status }) => status);
   const outOfReachIds = [...nodes.values()]
-    .filter((node) => mayBeOnlyOutOfReach(node, peerProbes))
+    .filter((node) => mayBeHealthyButUnreachable(node, peerProbes))
     .flatMap(({ id }) => id ?? []);
   const leader = findLeaderWithQuorum(statuses, outOfReachIds);
   const membershipSource = leader ?? findNewestConfigStatus(statuses) ?? null;
@@ -211,7 +211,6 @@ export function buildObservation(
   };
 }
 
-/** Returns the statuses from the probes that succeeded. */
 export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): readonly NodeStatus[] {
   return probes.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
 }
@@ -252,19 +251,19 @@ function rejectMisroutedResults(
 
 /**
  * Whether a node without a report may be healthy and merely unreachable from this host. Such a node counts as a
- * follower if the leader hears from it. A failed peer probe rules this out, because it is newer than the leader's view.
- * A rejected certificate (`forbidden`) does not, because the node keeps its existing connections.
+ * follower if the leader hears from it, unless a peer probe failed too: the probe is newer than the leader's view.
+ * After a rejected certificate (`forbidden`), peer probes are ignored, because the node keeps its open connections.
  */
-function mayBeOnlyOutOfReach(node: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
+function mayBeHealthyButUnreachable(node: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
   if (isRunning(node)) return false;
   const hasFailedProbe = peerProbes.some(({ to, response }) => to === node.id && response.type !== 'report');
   return hasProbeFailure(node, 'forbidden') || (!hasFailedProbe && hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
 }
 
-/** Longer than any delay of a heartbeat from a live leader. */
+/** A live leader's heartbeats are never this far apart. */
 const HEARTBEAT_TIMEOUT_MS = 2_000;
 
-/** Returns the status with `leaderId` cleared if that leader has gone quiet. Empty without a current report. */
+/** Returns the node's status, without `leaderId` if heartbeats have stopped. Empty if no report is current. */
 function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[] {
   if (report === null || isLate) return [];
   const { status, stats } = report;
@@ -272,7 +271,7 @@ function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[]
   return (leaderContact?.lastContactMs ?? 0) < HEARTBEAT_TIMEOUT_MS ? [status] : [{ ...status, leaderId: null }];
 }
 
-/** Whether an unresponsive node may still be running. Followers name a leader for a while after it has exited. */
+/** Whether an unresponsive node may still be running. Followers keep naming an exited leader for a while. */
 function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }
@@ -284,7 +283,7 @@ function inferClusterId(results: readonly ProbeResult[]): string | undefined {
     const members = statuses.filter((status) => status.clusterId === clusterId).flatMap((status) => status.members);
     return results.filter(({ url }) => members.some((member) => member.url === url)).length;
   };
-  // Break ties by responding nodes: after a restore, the old and the new cluster claim the same addresses.
+  // On a tie, more responding nodes win: after a restore, the old and the new cluster claim the same addresses.
   const countNodes = (candidateId: string) => statuses.filter(({ clusterId }) => clusterId === candidateId).length;
   return statuses
     .map(({ clusterId }) => clusterId)
@@ -333,7 +332,7 @@ export function classifyNodeState(
   }
 }
 
-/** Estimates a node's clock offset from one request. `sentAtMs` and `receivedAtMs` are times on this program's clock. */
+/** Estimates a node's clock offset from one request. `sentAtMs` and `receivedAtMs` are on this program's clock. */
 export function estimateClockOffset(nodeTimeMs: number, sentAtMs: number, receivedAtMs: number): ClockOffset {
   return { aheadMs: nodeTimeMs - (sentAtMs + receivedAtMs) / 2, errorMs: (receivedAtMs - sentAtMs) / 2 };
 }

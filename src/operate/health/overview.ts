@@ -53,13 +53,13 @@ export interface SystemReport {
   readonly answers: readonly object[];
 }
 
-/** One node. Values that only the node itself knows are null if it does not respond. */
+/** One node. If the node does not respond, the values that only it can report are null. */
 export interface NodeOverview {
   readonly id: string | null;
   readonly name: string | null;
   readonly url: string;
   readonly reachable: boolean;
-  /** Why the node does not respond to this host, as a clause; null if it does. A peer may still relay its report. */
+  /** Why this host gets no response from the node, as a clause; else null. A peer may still relay the node's report. */
   readonly reason: string | null;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
@@ -192,7 +192,7 @@ export interface ClusterEvent {
   readonly term?: number;
   /** The length of the pause, if the process was paused until this event. */
   readonly pausedMs?: number;
-  /** If the node restarted, how long no peer had heard from it. */
+  /** If the node restarted, how long it was out of contact with all peers. */
   readonly awayMs?: number;
   /** If the node had no leader after this event and later found one, how long that took. */
   readonly leaderlessMs?: number;

@@ -1,7 +1,7 @@
 import type { Observation, ObservedNode } from './observation.ts';
 import { hasKnownLeader, listMemberNodes } from './observation.ts';
 
-/** A request to member `from` to fetch the report of member `to`, which tests the link between them. */
+/** Asks member `from` to fetch the status of member `to`. This tests the link between the two. */
 export interface PeerProbeRequest {
   /** The address of the member `from`. */
   readonly url: string;

@@ -3,8 +3,8 @@
 import type { NodeReport } from '../../client/protocol/schema.ts';
 
 const SLOW_MEDIAN_WRITE_MS = 40;
-const SAMPLES_MIN = 4;
-const SAMPLED_TIME_MS_MIN = 400;
+const WRITE_COUNT_MIN = 4;
+const TOTAL_WRITE_TIME_MS_MIN = 400;
 export const STUCK_WRITE_MS = 1_000;
 
 /** A node is busy for this long after it starts, so its latencies are ignored. */
@@ -28,8 +28,7 @@ export function detectSlowWrites({ stats }: NodeReport): SlowWrites | undefined 
   const cpuDelayThresholdMs = 4 * (latencies.loopDelay.recent.p50Ms ?? 0);
   // `writingForMs` is how long the write in progress has taken so far.
   const isWriteStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayThresholdMs);
-  // The median counts only if there are several writes, or a few that together take long.
-  const hasEnoughSamples = count >= SAMPLES_MIN || count * (p50Ms ?? 0) >= SAMPLED_TIME_MS_MIN;
+  const hasEnoughSamples = count >= WRITE_COUNT_MIN || count * (p50Ms ?? 0) >= TOTAL_WRITE_TIME_MS_MIN;
   const isMedianSlow =
     uptimeMs >= STARTUP_GRACE_MS &&
     hasEnoughSamples &&

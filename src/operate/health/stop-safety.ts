@@ -24,6 +24,7 @@ export function findStopBlocker(
 ): string | undefined {
   const { leader, nodes } = observation;
   if (leader === null) return 'No leader answers, so it is not known which nodes have all data.';
+  // A node whose log files were deleted while it runs counts as down: its acknowledgements are not durable.
   const observationWithoutLostLogs = markLostLogsAsDown(observation);
   const reliableIds = listPotentialLeaders(observationWithoutLostLogs).map(({ id }) => id);
   const describeUnavailability = (voterId: string, node: ObservedNode | undefined): string | undefined => {

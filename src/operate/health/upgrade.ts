@@ -1,5 +1,5 @@
-// Reports the progress of a rolling upgrade. The feature level versions the rules of the replicated state: `level` is
-// the one that the cluster uses, and `levelMax` the highest that a release supports.
+// Reports the progress of a rolling upgrade. A feature level is a version of the rules for applying entries. `level` is
+// the cluster's current level, and `levelMax` is the highest that a release supports.
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
@@ -80,7 +80,7 @@ function describeVersions({ nodes, upgrade, leader }: UpgradeOverview): readonly
     return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }
   return [
-    // All members support a higher level. This happens after an upgrade, or if a cluster's first leader failed early.
+    // All members support a higher level: after an upgrade, or if the first leader failed before it raised the level.
     `${versionText}. Its new features are still off:`,
     '  raft upgrade finish   # turns them on; cannot be undone',
   ];

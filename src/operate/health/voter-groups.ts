@@ -13,7 +13,7 @@ function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observatio
   const acceptsCandidate = isAcceptedBy(candidate, voter);
   if (acceptsCandidate === undefined)
     return mayReach(candidate, voter, observation) && mayReach(voter, candidate, observation);
-  // The voter may still report that it accepts the candidate's messages just after the link broke, so check the link.
+  // Just after a link breaks, the voter may still report that it accepts the candidate's messages, so check the link.
   return acceptsCandidate && mayReach(candidate, voter, observation);
 }
 
@@ -21,8 +21,8 @@ function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observatio
  * Whether `from` can reach `to`; true if nothing shows otherwise. If `from` has probed `to` with a test request,
  * the result of that probe decides.
  *
- * Nodes of releases up to 0.1.0 do not report links, so their last contact with `to` is used. That is meaningful only
- * after a while without a leader, because a follower hears only from the leader.
+ * Releases up to 0.1.0 do not report the state of their links (`stats.links`), so the last contact with `to` decides.
+ * That time is meaningful only after a while without a leader, because a follower hears only from the leader.
  */
 function mayReach(from: ObservedNode, to: ObservedNode, { peerProbes }: Observation): boolean {
   if (from === to) return true;
@@ -42,7 +42,6 @@ function getLeaderlessDurationMs({ report }: ObservedNode): number {
   return lastRoleEvent === undefined || lastRoleEvent.type === 'leader' ? 0 : report.stats.atMs - lastRoleEvent.atMs;
 }
 
-/** Whether a node is running and has not lost data. */
 export function canVote(node: ObservedNode): boolean {
   return node.report !== null && !hasLostData(node);
 }
@@ -52,7 +51,7 @@ export function hasLostData({ report }: ObservedNode): boolean {
   return report !== null && (report.status.isOutdated || report.status.members.length === 0);
 }
 
-/** Lists the voters that each candidate reaches. Returns the first group that is a majority, or else the largest. */
+/** Each voter forms a group with the voters that it can ask for a vote. Returns a majority group, else the largest. */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
   const members = observation.membershipSource?.members ?? [];
   const isVoter = (node: ObservedNode) => members.some(({ id, part }) => id === node.id && part !== 'learner');

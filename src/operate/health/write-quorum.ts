@@ -6,7 +6,7 @@ import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote, findVoterSetWithoutQuorum } from './voter-groups.ts';
 
-/** How long a follower may seem unresponsive just because a leader short of CPU has not read its messages. */
+/** A leader that is short of CPU reads messages late, so a healthy follower may seem silent for this long. */
 const CONTACT_GRACE_MS = 2_000;
 
 /** Whether a voter can acknowledge a write in time: it follows the leader, has disk space, and keeps up. */
@@ -38,7 +38,7 @@ function isDiskUnwritable({ stats: { disk, writingForMs } }: NodeReport): boolea
 
 /**
  * Whether a member has acknowledged no entry since the election (its `lagMs` is null), although every leader starts
- * by appending one. This happens if only short messages reach the member, over a connection that was already open.
+ * by appending one. This happens if an already open connection delivers short messages, but no entries.
  */
 export function isReplicationStuck(id: string, leader: NodeReport): boolean {
   return !isNewlyElected(leader) && leader.stats.peers.find((peer) => peer.id === id)?.lagMs === null;

@@ -118,7 +118,7 @@ export function selectNodes(cluster: Cluster, names: readonly string[]): readonl
   return [...new Set(selected)];
 }
 
-/** Returns a random id of at least 2^63, so that a tool that rounds ids to doubles fails visibly. */
+/** Returns a random id of at least 2^63. A double cannot hold such an id, so tools that round ids fail visibly. */
 export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | (1n << 63n)).toString();
 }

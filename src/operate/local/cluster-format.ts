@@ -21,7 +21,7 @@ export interface Cluster {
   readonly machineFile?: string | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as
-   * `--peers`, because a node refuses to start with a different list than its data directory was created with.
+   * `--peers`, because a node refuses to start if the list has changed since its data directory was created.
    */
   readonly initialPeers: readonly ClusterPeer[];
   /** The current nodes: initial ones, and those that joined later. */

@@ -32,7 +32,7 @@ export function requireSameMachine(cluster: Cluster, { machine, machineFile }: C
   );
 }
 
-/** Stores the file that nodes load from their next start on. Does nothing if `machineFile` is undefined. */
+/** Saves the path of the machine file, which each node loads at its next start. Does nothing without a path. */
 export async function saveMachineFile(cluster: Cluster, machineFile: string | undefined): Promise<Cluster> {
   if (machineFile === undefined || machineFile === cluster.machineFile) return cluster;
   return editCluster(cluster, async (current) => ({ ...current, machineFile }));

@@ -5,7 +5,7 @@ import { createListenError } from '../../net/http/listen-error.ts';
 const HOST = '127.0.0.1';
 export const PORT_MAX = 65_535;
 
-/** Lies below the ephemeral ports, so that no outgoing connection takes a stopped node's port. `end` is exclusive. */
+/** Avoids ephemeral ports, which an outgoing connection could take while a node is stopped. `end` is exclusive. */
 const PORT_RANGE = { start: 10_240, end: 32_768 } as const;
 
 /** Whether a loopback port is currently free. Throws on any listen error other than `EADDRINUSE`. */

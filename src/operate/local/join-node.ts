@@ -42,7 +42,7 @@ export async function startAndJoin(cluster: Cluster, node: ClusterNode, options:
     const [child] = await launchNodes(cluster, [node], 'detached');
     if (child !== undefined) await waitForMembership(cluster, child, options);
   } finally {
-    // Record whether the node now has data, so that an empty directory later counts as data loss.
+    // Record in the cluster file whether the node now has data, so that an empty directory later counts as data loss.
     await markEstablished(cluster);
   }
 }

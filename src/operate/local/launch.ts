@@ -17,7 +17,7 @@ import { STOP_GRACE_MS } from './stop-nodes.ts';
 export type LaunchMode =
   /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
-  /** The node outlives the command. It also outlives a parent `raft lock`, which stops its other descendants. */
+  /** The node outlives the command, even under `raft lock`, which stops all other processes that its job started. */
   | 'detached';
 
 /** How a process exited. Either `code` or `signal` is defined. */
@@ -66,7 +66,6 @@ export async function launchNodes(
 interface OutputFile {
   readonly node: ClusterNode;
   readonly file: FileHandle;
-  /** The file's size in bytes when it was opened. */
   readonly startOffset: number;
 }
 
@@ -114,7 +113,7 @@ async function openOutputFile(node: ClusterNode): Promise<OutputFile> {
   }
 }
 
-/** Stops processes that this command started, even if they do not hold their data directory locks yet. */
+/** Stops processes that this command started. Unlike `stopNodes`, it needs no lock file to find a process. */
 export async function stopChildren(children: readonly LaunchedNode[]): Promise<void> {
   for (const child of children) child.kill('SIGTERM');
   const timer = setTimeout(() => {

@@ -50,7 +50,7 @@ export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]):
   });
 }
 
-/** Includes the names of all files in the cluster directory, because removed nodes may have left some behind. */
+/** Includes the names of leftover files of removed nodes. A node's output files are `NAME.out` and `NAME.out.old`. */
 async function listUsedNames({ dir, nodes }: Cluster): Promise<readonly string[]> {
   const fileNames = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
   return [...nodes.map(({ name }) => name), ...fileNames];

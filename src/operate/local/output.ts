@@ -16,7 +16,7 @@ export function getRotatedOutputPath(path: string): string {
   return `${path}.old`;
 }
 
-/** Rotates by copy and truncate, not by rename, because this process and its readers have the file open. */
+/** Rotates by copy and truncate, not by rename, because this process and the file's readers have it open. */
 export function rotateOutputIfFull(path: string, descriptor: number, bytesMax: number = OUTPUT_BYTES_MAX): void {
   if (fstatSync(descriptor).size < bytesMax) return;
   copyFileSync(path, getRotatedOutputPath(path));

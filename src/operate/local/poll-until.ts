@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Polls `check` until it returns a value, and returns that value, or undefined on timeout. Rejects if `check` does. */
+/** Polls `check` and returns its first defined result, or undefined on timeout. Rejects if `check` rejects. */
 export async function pollUntil<T>(
   check: () => Promise<T | undefined>,
   timeoutMs: number,

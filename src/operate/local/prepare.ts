@@ -18,6 +18,7 @@ export interface ClusterUpOptions {
   readonly machine: string | undefined;
   readonly machineFile?: string | undefined;
   readonly tls?: boolean;
+  /** Whether to reject an existing cluster. Set when restoring a snapshot. */
   readonly mustBeNew?: boolean;
 }
 
@@ -61,7 +62,7 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
   return ports;
 }
 
-/** Rejects flags that would be misleading to ignore: another state machine, or `--tls` without TLS. */
+/** Rejects flags that would be misleading to ignore: another state machine, or `--tls` for a plaintext cluster. */
 function assertFlagsMatchCluster(cluster: Cluster, { machine, machineFile, tls }: ClusterUpOptions): void {
   if (machine !== undefined) requireSameMachine(cluster, { machine, machineFile });
   if (tls === true && !cluster.nodes.some(isTlsNode))

@@ -52,7 +52,7 @@ export async function waitForLeader(
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
     if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
     latestAgreement = findLeaderAgreement(statuses);
-    // A node may only need more time to follow, so finish early only if all stragglers have certificate errors.
+    // Keep waiting for a node that does not follow yet, unless it has a certificate error: it may just be slow.
     return latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined)
       ? getAcceptableAgreement()
       : undefined;
@@ -106,7 +106,7 @@ async function pollStartup<T>(
   const reportedFailures = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
   const checkExitsThenPoll = async (): Promise<T | undefined> => {
-    // A node that was removed from the cluster exits with code 0, so 0 is a failure only if all nodes exited.
+    // A node that was removed from the cluster exits with code 0, so that code is a failure only if all nodes exited.
     const failures = [...exits].filter(([, exit]) => exit.code !== 0 || exits.size === children.length);
     for (const [child, exit] of failures) {
       if (reportedFailures.has(child)) continue;
@@ -129,7 +129,7 @@ async function pollStartup<T>(
 
 interface ChildStatus {
   readonly child: LaunchedNode;
-  /** Undefined unless the child itself responded. Its pid is checked, because another node may have taken the port. */
+  /** Undefined unless the response has the child's pid: another node may have taken the port. */
   readonly status: NodeStatus | undefined;
   /** The error if the node and this command do not accept each other's certificates. */
   readonly certificateError: RaftError | undefined;
@@ -157,7 +157,7 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
   });
 }
 
-/** Never tolerated, because they affect every node: a usage error (2), or already running (73). */
+/** These codes fail the start at once, because they affect every node: a usage error (2), or already running (73). */
 const FATAL_EXIT_CODES: readonly ProcessExit['code'][] = [2, 73];
 
 async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Promise<RaftError> {

@@ -57,6 +57,7 @@ export async function* runRollingRestart(
       await releaseStopPermit(toTargetCluster(cluster), permit).catch(() => {});
       throw error;
     }
+    // The leader releases the reservation by itself when the node has caught up.
     await waitForCatchUp(cluster, node, timeoutMs);
     yield node;
   }
@@ -68,7 +69,7 @@ function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopP
     ...options,
     reserveMs: RESERVATION_TTL_MS,
     ownerPrefix: OWNER_PREFIX,
-    // Never share the node's reservation with another restart: one would stop the process that the other is starting.
+    // Never share a reservation with another rolling restart, which could stop the node while this one starts it.
     canShareWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
     // Retry without a reservation, which is unsupported during an upgrade and with state machines other than `kv`.

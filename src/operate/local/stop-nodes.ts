@@ -4,7 +4,7 @@ import { findNodeProcess, type ProcessLookup, signalNode, waitForProcessExit } f
 
 export type StopResult =
   | 'was-stopped'
-  // The node exited after SIGTERM.
+  /** The node exited after SIGTERM. */
   | 'stopped'
   /** The node did not stop in time and was killed with SIGKILL. */
   | 'killed';
@@ -19,7 +19,7 @@ export const STOP_GRACE_MS = 8_000;
 
 const KILL_WAIT_MS = 5_000;
 
-/** Stops nodes in parallel, whichever command started them. On a failure, waits for the rest before throwing. */
+/** Stops nodes in parallel, even if another process started them. If one fails to stop, still waits for the rest. */
 export async function stopNodes(
   nodes: readonly ClusterNode[],
   options: StopOptions = {},

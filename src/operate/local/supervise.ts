@@ -30,6 +30,7 @@ export async function superviseCluster(
   const { stopSignal } = options;
   const stopTailing = new AbortController();
   const tailers = new Map(cluster.nodes.map((node) => [node.name, new OutputTailer(node.outputPath)]));
+  // Skip the existing output.
   await Promise.all([...tailers.values()].map((tailer) => tailer.readLastAndSeekToEnd(0)));
   const forwarding = forwardLines(tailOutputs(tailers, stopTailing.signal), options);
   for (const { node, exited } of children)
@@ -59,7 +60,7 @@ async function forwardLines(lines: AsyncIterable<OutputLine>, { onLine }: Superv
   for await (const line of lines) await onLine(line);
 }
 
-/** Whether at least one of the last running nodes has released its lock, and none exited with an error code. */
+/** Whether one of the last running nodes removed its lock, which a killed node cannot do, and none exited in error. */
 async function wereStoppedCleanly(
   lastRunning: readonly ClusterNode[],
   children: readonly LaunchedNode[],

@@ -32,7 +32,7 @@ export class ClusterEventHistory {
 
   /** Records what only an observer can see: a node went down, was paused, or stopped or resumed responding. */
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
-    // `findLaneNode` matches a node by its id, or else by its address.
+    // Find the same node in the previous overview, by its id or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode === undefined || previousNode.state === node.state) return;
     const message = describeStateChange(previousNode, node);
@@ -73,7 +73,7 @@ function describeStateChange(previous: NodeOverview, { state }: NodeOverview): s
   }
 }
 
-/** Returns the deduplication key. Events with a term omit node and time: every node reports the same election. */
+/** Returns the deduplication key. It omits node and time for an event with a term, which every node reports. */
 function getEventKey({ atMs, node, message, term }: ClusterEvent): string {
   return term === undefined ? `${atMs} ${node} ${message}` : message;
 }

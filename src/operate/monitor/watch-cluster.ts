@@ -31,7 +31,7 @@ import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 
-/** A node that takes longer than this to respond counts as unresponsive. Until then, its previous response is used. */
+/** A node that takes longer than this to respond counts as unresponsive. */
 const RESPONSE_TIMEOUT_MS = 2_500;
 
 /** The first poll waits for every response. */
@@ -53,8 +53,8 @@ interface DirectView {
 }
 
 /**
- * Polls once, through `options.foreignPoller` if the cluster is of another system, such as etcd. Throws `not-permitted` if
- * no node returns a report and a certificate was rejected.
+ * Polls the cluster once. `options.foreignPoller` is set for a cluster of another system, such as etcd. Throws
+ * `not-permitted` if no node returns a report and a certificate was rejected.
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
   const poller = options.foreignPoller ?? new NativeClusterPoller(options);
@@ -100,7 +100,7 @@ class NativeClusterPoller implements ClusterPoller {
   readonly #probeClient: NodeProbe;
   /** The last response from each URL. */
   readonly #responses = new Poller<ProbeResult>();
-  /** Probes between nodes, keyed by both ids. Undefined if a node does not support such probes. */
+  /** The results of probes between nodes, keyed by both ids. A result is undefined if the node cannot probe peers. */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healedLinkFilter = new HealedLinkFilter();
   /** When the current poll started, on the monotonic clock. */
@@ -210,6 +210,7 @@ class NativeClusterPoller implements ClusterPoller {
       return { url, response, clock: clockOffset };
     }
     if (isPaused) return { url, response: { type: 'paused', reason: 'its process is paused' } };
+    // `refused` means that nothing listens at the address.
     if (response.type !== 'refused' || node === undefined) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);
     if (nodeProcess instanceof RaftError) {

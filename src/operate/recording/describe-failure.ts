@@ -4,7 +4,7 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { NodeFailure } from './failures.ts';
 import { type LeadershipPeriod, NOTICEABLE_GAP_MS, overlaps, type WriteInterruptions } from './interruptions.ts';
 
-/** An interval without a leader. If both fields are undefined, the cluster had a leader but refused writes. */
+/** An interval without a leader or, if both fields are undefined, an interval in which the leader refused writes. */
 export interface ServiceGap extends TimeSpan {
   /** Undefined if the gap does not start with the loss of a leader. */
   readonly previousLeader: LeadershipPeriod | undefined;
@@ -13,10 +13,10 @@ export interface ServiceGap extends TimeSpan {
 }
 
 /**
- * `during` is for a failure that ended, `since` for one that lasted until the end of the recording. `no-contact`: the
+ * The phrases for a failure that ended, and for one that lasted until the end of the recording. `no-contact`: the
  * node ran, but did not follow the leader. `cut-off`: an observed network partition.
  */
-const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: string, since: string]>> = {
+const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [ended: string, ongoing: string]>> = {
   down: ['was down', 'went down'],
   paused: ['was paused', 'was paused'],
   silent: ['did not answer', 'stopped answering'],
@@ -25,7 +25,7 @@ const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: 
   'cut-off': ['was cut off', 'was cut off'],
 };
 
-/** Describes who failed, for how long, and the effect on writes. `gap` is the gap that the failure caused. */
+/** Describes which nodes failed, for how long, and the effect on writes. Pass `gap` if the failure caused one. */
 export function describeNodeFailure(
   failure: NodeFailure,
   gap: ServiceGap | undefined,

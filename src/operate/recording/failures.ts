@@ -22,7 +22,7 @@ export interface NodeFailure {
   readonly otherSideCount: number;
 }
 
-/** From the first to the last poll in which some running nodes (`names`) could not reach the largest group. */
+/** Consecutive polls in which some running nodes (`names`) could not reach the largest group of connected nodes. */
 type Partition = TimeSpan & Pick<NodeFailure, 'names' | 'otherSideCount'>;
 
 export function isOutagePhase(phase: Phase): phase is OutagePhase {
@@ -94,8 +94,8 @@ function findOutages({ name, periods }: Lane, leaderships: readonly LeadershipPe
     if (first === undefined || last === undefined) return [];
     const reason = streak.find(({ phase }) => phase === 'down' || phase === 'paused')?.phase ?? first.phase;
     const span = { fromMs: first.fromMs, toMs: last.toMs };
-    // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
     const isBrief = span.toMs - span.fromMs < CONTACT_LOSS_MS_MIN;
+    // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
     if (reason === 'no-contact' && (isBrief || !hadLeaderDuring(otherLeaderships, span))) return [];
     const lastsUntilEnd = last.toMs === periods.at(-1)?.toMs;
     return [
@@ -104,15 +104,15 @@ function findOutages({ name, periods }: Lane, leaderships: readonly LeadershipPe
   });
 }
 
-/** Shorter losses of contact are ignored: an election between two polls looks like a loss since the earlier poll. */
+/** Shorter losses of contact are ignored: after an election, contact seems to have been lost since the last poll. */
 const CONTACT_LOSS_MS_MIN = 2_000;
 
 /** Allowance for nodes reporting a new leader at slightly different times. */
 const LEADER_REPORT_LAG_MS = 1_000;
 
 /**
- * Whether the cluster had a leader in the interval. A single leadership must cover over half of the interval. Of
- * several leaderships, one must overlap the interval for longer than an election takes.
+ * Whether the cluster had a leader in the interval. If one leadership overlaps the interval, it must cover more than
+ * half of it. If several do, one of them must overlap it for longer than an election takes.
  */
 function hadLeaderDuring(leaderships: readonly LeadershipPeriod[], { fromMs, toMs }: TimeSpan): boolean {
   const overlapping = leaderships.filter(

@@ -57,7 +57,7 @@ export class OverviewEncoder {
     const previousEventKeys = new Set(previous.events.map(toEventKey));
     const currentEventKeys = new Set(overview.events.map(toEventKey));
     const oldestEventAtMs = overview.events.at(-1)?.atMs ?? 0;
-    // If an earlier event was revised or retracted, `areAllEvents` makes the decoder replace its whole list.
+    // A line normally has only the new events. If an old event changed or vanished, it has all (`areAllEvents`).
     const wereEventsRevised = previous.events.some(
       (event) => event.atMs > oldestEventAtMs && !currentEventKeys.has(toEventKey(event)),
     );

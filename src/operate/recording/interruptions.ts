@@ -23,7 +23,7 @@ export const NOTICEABLE_GAP_MS = 100;
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
-/** Takes the leaderless times from the lanes (each node's history), because overviews are only one sample per poll. */
+/** Leaderless spans come from `lanes` (each node's history), which are more exact than one overview per poll. */
 export function findWriteInterruptions(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
@@ -56,7 +56,7 @@ function findLeaderlessSpans(
     .filter(({ fromMs, toMs }) => toMs > fromMs);
 }
 
-/** Returns a span for each overview that shows refused writes. The span ends at the next overview or leader. */
+/** Returns a span for each overview that shows refused writes. It ends at the next overview or new leader. */
 function findRefusedSpans(
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],

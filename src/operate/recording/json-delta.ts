@@ -1,9 +1,9 @@
-/** A parsed JSON value. Arrays and objects are `object`, because an interface does not match an index signature. */
+/** A parsed JSON value. It uses `object`, not an index signature, so that interface types are assignable to it. */
 export type Json = null | boolean | number | string | object;
 
 /**
- * Computes the delta that turns `before` into `after`. The delta of two objects holds the keys that differ; that of
- * two equally long arrays of objects holds the elements that differ, keyed by position. Any other delta is simply the
+ * Computes the delta that turns `before` into `after`. For two objects, it holds the keys that differ. For two equally
+ * long arrays of objects, it holds the elements that differ, keyed by position. For anything else, the delta is the
  * new value. Returns undefined if no delta can express the change, for example if a key was removed.
  */
 export function computeJsonDelta(before: Json, after: Json): Json | undefined {

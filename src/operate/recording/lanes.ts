@@ -5,8 +5,8 @@ import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /**
- * Builds the timeline of a recording: a lane for each node, with the periods that it spent in each phase, and the write
- * throughput. Unlike the live timeline, it uses later overviews to correct when each outage started.
+ * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
+ * write throughput. Unlike the live timeline, this one uses later overviews to correct when each outage started.
  */
 export function buildRecordedTimeline(
   intervalMs: number,
@@ -25,7 +25,7 @@ export function buildRecordedTimeline(
   return { lanes, steps: timeline.steps.filter(endsAfterStart) };
 }
 
-/** Merges a brief unresponsive period into the down or paused period that follows it. */
+/** Merges a brief unresponsive (`silent`) period into the down or paused period that follows it. */
 function absorbBriefSilences(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
   return periods.flatMap((period, i) => {
     const [previous, next] = [periods[i - 1], periods[i + 1]];
@@ -42,7 +42,7 @@ function isDownOrPaused(phase: Phase): boolean {
   return phase === 'down' || phase === 'paused';
 }
 
-/** Corrects when each outage of a node started, using the time at which the next leader last heard from that node. */
+/** Delays each outage's start to a leader's last contact with the node, but not past the outage's first poll. */
 function refineOutageStarts(
   periods: readonly PhasePeriod[],
   lane: Lane,

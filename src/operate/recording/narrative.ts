@@ -76,7 +76,7 @@ function getSortTime({ atMs, isFault }: SortableEvent): number {
   return isFault === true ? atMs - FAULT_REPORT_LAG_MS : atMs;
 }
 
-/** Returns the gaps between leaders, plus the write interruptions during which the leader stayed the same. */
+/** Returns the periods without a leader, plus those in which writes were refused although the leader stayed. */
 function findServiceGaps(
   leaderships: readonly LeadershipPeriod[],
   { refusedSpans }: WriteInterruptions,
@@ -85,7 +85,7 @@ function findServiceGaps(
   const leaderGaps = [undefined, ...leaderships].flatMap((previous, i): readonly ServiceGap[] => {
     const successor = leaderships[i];
     const span = { fromMs: previous?.toMs ?? recordingSpan.fromMs, toMs: successor?.fromMs ?? recordingSpan.toMs };
-    // A gap precedes the first election, and follows each leadership that ended (one with a `nextPhase`).
+    // A gap precedes the first leader and follows each former leader. `nextPhase` is set if a leadership has ended.
     const isLeaderGap =
       previous === undefined ? successor !== undefined && span.toMs > span.fromMs : previous.nextPhase !== undefined;
     return isLeaderGap ? [{ ...span, previousLeader: previous, nextLeader: successor }] : [];
@@ -160,7 +160,6 @@ function describeUnknownSpan({ fromMs, toMs }: TimeSpan): SortableEvent {
   };
 }
 
-/** Collects membership changes, injected faults and other events that happened during the recording. */
 function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
   const [first] = overviews;
   const eventsByKey = new Map<string, SortableEvent>();
@@ -186,7 +185,7 @@ const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
   'frequent-elections',
 ]);
 
-/** A problem that lasts less than this is transient, and is left out of the narrative. */
+/** The narrative leaves out problems that last less than this. */
 const PROBLEM_DURATION_MS_MIN = 3_000;
 
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */

@@ -4,7 +4,7 @@ import { classifyDiskError, createWriteError, describeSystemError } from '../../
 import type { ClusterOverview } from '../health/overview.ts';
 import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
-/** Writes each poll at once, so a crash loses at most one. Throws `cannot-create`, `disk-full`, `disk-failed`. */
+/** Writes overviews unbuffered, so a crash loses at most one. Throws `cannot-create`, `disk-full`, `disk-failed`. */
 export class RecordingWriter {
   readonly #path: string;
   readonly #fd: number;

@@ -17,7 +17,7 @@ export interface BootstrapOptions {
   /** The new data directory, which must be empty. */
   readonly targetDir: string;
   readonly url: string;
-  /** The id of the new cluster. It differs from the old one, so that nodes of the old cluster are rejected. */
+  /** The id of the new cluster. It must differ from the old id, so that nodes of the old cluster are rejected. */
   readonly clusterId: string;
 }
 

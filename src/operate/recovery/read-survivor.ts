@@ -33,7 +33,7 @@ export interface Survivor {
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
-  /** The name of the node's state machine; undefined if neither its settings nor its data tell. */
+  /** The name of the node's state machine; undefined if neither the settings nor the data contain it. */
   readonly machine: string | undefined;
   /** The log's files. Undefined if the node has no log, or was installing a snapshot that replaces the log. */
   readonly location: LogLocation | undefined;
@@ -84,6 +84,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const { logEnd, maybeAcknowledgedThrough, damage, ...logContent } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
   const hardState = await tryReadAndDecode(join(directory, STATE_FILE), decodeHardState);
+  // Returns a clause in which "it" is the log.
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && snapshotPaths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
@@ -123,7 +124,7 @@ async function readMachineName(
   if (snapshot !== undefined) return getSnapshotMachineName(snapshot);
   for await (const { item } of location === undefined ? [] : readLog(location)) {
     const payload = item.type === 'problem' ? undefined : decodePayload(item.frame.command);
-    // Only a defined machine names itself in the log: in its first command, an enablement, which has no session.
+    // Only a defined machine writes its name to the log. The name is in the first command, which has no session.
     if (payload?.kind === 'session') break;
     if (payload?.kind === 'command') return findLogOwner(payload.command);
   }
@@ -204,7 +205,7 @@ async function readLogContent(
   return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, maybeAcknowledgedThrough };
 }
 
-/** Reads and decodes a small file. Returns undefined if it is missing or damaged. */
+/** Returns undefined if the file is missing or damaged. */
 async function tryReadAndDecode<T>(path: string, decode: (bytes: Uint8Array) => Decoded<T>): Promise<T | undefined> {
   const bytes = await readBytes(path, 0, SMALL_BODY_BYTES_MAX).catch(() => undefined);
   const decoded = bytes === undefined ? undefined : decode(bytes);

@@ -11,7 +11,7 @@ import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 
 /**
- * Makes a stopped node the only member of a new cluster, based on `survivor`, its data directory. Moves the old data
+ * Makes a stopped node the only member of a new cluster. `survivor` is the node's data directory. Moves the old data
  * into a subdirectory, and returns that path. Throws the errors of `bootstrapFromSurvivor` and `moveDataAside`.
  */
 export async function recoverNode(survivor: Survivor, url: string, clusterId: string): Promise<string> {

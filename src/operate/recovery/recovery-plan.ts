@@ -16,13 +16,13 @@ export interface RecoveryPlan {
    * been committed, and committed ones may be missing.
    */
   readonly safeThrough: bigint;
-  /** The highest commit index outside `strayed`. It exceeds `safeThrough` if the best survivor may lack entries. */
+  /** The highest commit index of a trusted survivor. Exceeds `safeThrough` if the best one may lack entries. */
   readonly committedThrough: bigint;
   /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
   /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
   readonly isMajority: boolean;
-  /** Damaged survivors to repair from the best log to regain a majority. Empty if that is unneeded or insufficient. */
+  /** Damaged survivors whose repair from the best log restores a majority. Empty if repair is unneeded or futile. */
   readonly repairable: readonly Survivor[];
   /** Outdated survivors whose logs may have diverged. They rank last, and their commit indexes are not trusted. */
   readonly strayed: readonly Survivor[];
@@ -61,7 +61,7 @@ export async function planRecovery(
   const trusted = survivors.filter((each) => !strayed.includes(each));
   const mostCommitted = findMostCommitted(trusted);
   const [best = first, ...others] = rankSurvivors(trusted);
-  // Old copies of former members can form their own majority, so the winner must also have the committed entries.
+  // Removed members with old logs could elect a leader among themselves, so require the committed entries too.
   const canElectLeader = (voting: readonly Survivor[]) =>
     voting.some((candidate) => !lacksCommittedEntries(candidate, mostCommitted) && canWinElection(candidate, voting));
   const voting = survivors.filter((survivor) => canVote(survivor, survivors));
@@ -80,7 +80,7 @@ export async function planRecovery(
   };
 }
 
-/** Throws if the machines differ. The cluster id does not show that, because it derives from the initial members. */
+/** Throws if the survivors' state machines differ. Their cluster ids may still match: those derive from the members. */
 function requireOneMachine(survivors: readonly Survivor[], givenName: string | undefined): void {
   const known = survivors.flatMap(({ name, machine }) => (machine === undefined ? [] : { name, machine }));
   const expected =
@@ -152,7 +152,7 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
   }
 }
 
-/** Returns the term of entry `index`, and where that term starts. Undefined before the snapshot's last entry. */
+/** Returns the term of entry `index`, and where that term starts. Undefined if a snapshot hides that term. */
 function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
 }

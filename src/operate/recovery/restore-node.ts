@@ -22,7 +22,7 @@ export interface RestoreOptions {
   readonly node: { readonly id: PeerAddress['id']; readonly name: string; readonly dataDir: string };
 }
 
-/** Creates one member's data directory from a snapshot. Throws `cannot-create` if not empty, or a disk error. */
+/** Creates a member's data directory from a snapshot. Errors: `cannot-create` if it is not empty, and disk errors. */
 export async function restoreNode({ snapshot, clusterId, members, node }: RestoreOptions): Promise<void> {
   const { id, name, dataDir: directory } = node;
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');

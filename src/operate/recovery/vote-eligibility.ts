@@ -103,8 +103,8 @@ function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): b
 }
 
 /**
- * Whether the node cut off entries that it may have acknowledged; `abstainThrough` is the last of their indexes. Only
- * a leader clears that field, so the result stays true even if the log contains those indexes again.
+ * Whether the node truncated entries that it may have acknowledged, up to the index `abstainThrough`. Only a leader
+ * clears that field, so the result stays true even if the log contains those indexes again.
  */
 function isAbstaining({ state }: Survivor): boolean {
   return (state?.abstainThrough ?? 0) > 0;
@@ -116,8 +116,8 @@ function getSurvivorVoterGroups({ configuration, identity }: Survivor): VoterGro
 }
 
 /**
- * Whether a node may start an election. A voter may, until it knows that its removal is committed. A learner may only
- * if it is blocking a candidate (see `mayBeBlockingElection`). Mirrors `mayCampaign` in the core.
+ * Whether a node may start an election, as in the core's `mayCampaign`. A voter may campaign until it knows that its
+ * removal is committed. A learner may campaign only if it blocks a candidate (see `mayBeBlockingElection`).
  */
 function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
@@ -133,7 +133,7 @@ function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boo
   return [...initialIds, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/** Whether another usable node counts `survivor` as a voter, but has an older log and so would not get its vote. */
+/** Whether another usable node counts `survivor` as a voter, but cannot get its vote: `survivor` has a newer log. */
 function mayBeBlockingElection(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return allSurvivors.some(
     (other) =>

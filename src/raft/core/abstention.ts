@@ -26,7 +26,7 @@ export function receiveDataVerdict(
     state.dataConfirmations?.set(by, voters ?? state.dataConfirmations.get(by));
     return;
   }
-  // A node on its first start that is not a member yet cannot be running on an old copy of its data.
+  // If this is the node's first start and it is not a member yet, its data cannot be an old copy.
   const canBeOldCopy = !state.isFirstStart || isSelfMember(state, state.configuration);
   // The verdict is `outdated` (an older copy of the data) or `replaced` (another data directory than expected).
   if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf)))
@@ -38,8 +38,8 @@ export function receiveDataVerdict(
 }
 
 /**
- * Whether this node's data directory really was replaced, given that a peer expects a different one. False if the
- * peer has merely not committed the change that added this directory, or if this node was never a member.
+ * Whether a peer is right to report that this node's data directory was replaced. False if the peer has not yet
+ * committed the configuration that lists the current directory, or if this node was never a member.
  */
 export function hasReplacedDataDir(state: CoreState, peerCommitIndex: LogIndex = INDEX_ZERO): boolean {
   const membershipIndex = findMembershipIndex(state);
@@ -73,8 +73,8 @@ export function isDataConfirmed({ dataConfirmations, configuration, options }: C
 }
 
 /**
- * Whether a majority of the candidate's configuration has found this node's data complete. This matters if this node
- * has missed a membership change, because most of the members that it knows may be gone.
+ * Whether a majority of the candidate's configuration has found this node's data complete. A node that has missed a
+ * membership change needs this rule, because most members of its own configuration may be gone.
  */
 function isDataConfirmedFor({ dataConfirmations, options, log }: CoreState, candidate: NodeId): boolean {
   // An empty log may mean a new disk, and members that joined later may never have seen the lost data.

@@ -54,7 +54,7 @@ export function appendEntries(draft: Draft, entries: readonly Entry[]): void {
   if (recordConfigurations(state, entries)) onConfigurationChanged(draft);
 }
 
-/** Removes the entries from `index` on. Their pending writes no longer advance `durableIndex`. */
+/** Removes the entries from `index` on. A pending disk write of these entries will not count towards `durableIndex`. */
 export function truncateLog(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   truncateFrom(state.log, index);
@@ -119,7 +119,7 @@ function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: Co
   return { currentTerm, votedFor, abstainThrough, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
 }
 
-/** Returns the committed, durable entries that the runtime has not been given yet, and marks them as reported. */
+/** Returns the newly committed, durable range and marks it reported. `entries` is null if some are only on disk. */
 function takeNewlyCommitted(state: CoreState): Effects['committed'] {
   const from = logIndex(state.reportedCommitIndex + 1);
   const through = getApplicableIndex(state);

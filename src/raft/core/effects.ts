@@ -57,14 +57,14 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would lose their majority if the `reserved` nodes used their permission to stop. */
+  /** C_new would lose its majority if the `reserved` nodes used their permission to stop. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
-  /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
+  /** C_new would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
-  /** The new voters in `behind` did not catch up in time, or stopped responding. */
+  /** The added voters in `behind` did not catch up in time, or stopped responding. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };
 
-/** Why a leadership transfer failed. This node continues as the leader, unless another one was elected independently. */
+/** Why a leadership transfer failed. This node remains the leader, unless another was elected independently. */
 export type TransferRejectReason =
   | 'not-leader'
   | 'transfer-in-progress'
@@ -104,11 +104,11 @@ export interface CommittedRange {
 /**
  * What the runtime must do after a step. The order of the fields is the safety contract:
  *
- * 1. Send `sendBeforePersist` at once: a leader's AppendEntries go out in parallel with its own disk write (dissertation
- *    10.2.1). But if this step, or one that shares its disk write, changes hard state, send them after that write.
+ * 1. Send `sendBeforePersist` at once: a leader replicates in parallel with its own disk write (dissertation 10.2.1).
+ *    But if that write changes hard state, for this step or another one batched with it, send them after the write.
  * 2. Make `persist` durable, in the order of its fields.
- * 3. Send `sendAfterPersist` when this persist and all earlier ones are durable, even if this step writes nothing: votes
- *    and acknowledgements promise that their data is on disk.
+ * 3. Send `sendAfterPersist` when this persist and all earlier ones are durable, even if this step writes nothing:
+ *    votes and acknowledgements promise that their data is on disk.
  * 4. Apply the `committed` entries. All of them are durable on this node.
  * 5. Settle proposals and reads with `outcomes`.
  */

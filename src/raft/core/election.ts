@@ -44,10 +44,10 @@ function checkSelfRemoval(draft: Draft): void {
   if (index !== null) emitRemovalAfterDelay(draft, index);
 }
 
-/** How many election timeouts without a leader's message a node waits before it believes its removal. */
+/** A node accepts that it was removed only after this many election timeouts without a message from a leader. */
 const REMOVAL_DELAY_TIMEOUTS = 3;
 
-/** Delays the `removed` event, because this node may have been added again. A leader's message cancels the delay. */
+/** Emits `removed` only after a delay, since this node may have been re-added. Leader contact resets the delay. */
 function emitRemovalAfterDelay(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.removalReportedMs ??= state.nowMs;
@@ -84,8 +84,8 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
 const LEADERLESS_TIMEOUTS_MAX = 3;
 
 /**
- * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Until
- * `LEADERLESS_TIMEOUTS_MAX`, this node denies a candidate that it cannot reach: it could not forward requests there.
+ * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). This node denies a candidate
+ * that it cannot reach, as it could not forward client requests to that leader, unless it has long had no leader.
  */
 export function receivePreVote(
   draft: Draft,
@@ -182,7 +182,7 @@ function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   if (state.hasBeenMember && isReportCurrent) emitRemovalAfterDelay(draft, index);
 }
 
-/** Counts the candidate's own vote once it is on disk. `durableSequence` numbers the last completed write. */
+/** Counts the candidate's own vote once it is on disk. `durableSequence` is the number of the last finished write. */
 export function countSelfVote(draft: Draft, durableSequence: number): void {
   const { ballot, options } = draft.state;
   const selfVoteSequence = ballot?.ownVoteSequence ?? null;
@@ -253,9 +253,9 @@ function isCandidateLogUpToDate(state: CoreState, request: RequestVote | PreVote
 }
 
 /**
- * Whether the candidate's log is as up to date as the entries that this node truncated on startup, through index
- * `abstainThrough`. Their term is unknown, so the highest possible one, `startTerm`, is assumed. The node thus grants
- * no vote that it would have denied with those entries.
+ * At startup, this node may have truncated damaged entries up to index `abstainThrough`. Returns whether the
+ * candidate's log is as up to date as those entries. Their term is unknown, so the highest possible one, `startTerm`,
+ * is assumed. The node thus grants no vote that it would have denied with those entries.
  */
 function coversTruncatedEntries({ abstainThrough, startTerm }: CoreState, request: RequestVote | PreVote): boolean {
   if (abstainThrough === 0 || request.lastLogTerm > startTerm) return true;

@@ -51,7 +51,7 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   becomeFollower(draft, term, leaderId, term > state.currentTerm ? 'newer-term' : 'leader-found');
   resetElectionTimer(state);
   state.leaderContactMs = state.nowMs;
-  // Contact with a leader resets the time without one, and any sign that this node is removed or blocks an election.
+  // There is a leader, so forget any earlier sign that this node was removed or is blocking an election.
   state.leaderlessSinceMs = state.nowMs;
   state.removalReportedMs = null;
   state.mayBeBlockingElection = false;
@@ -133,12 +133,11 @@ function isWellFormed(request: AppendEntries): boolean {
 }
 
 /**
- * Clears `abstainThrough`, which restricts voting, once the log again has all truncated entries that this node may
- * have acknowledged.
+ * Clears `abstainThrough`, which restricts voting, once this node has regained the entries that it lost to damage
+ * and may have acknowledged.
  *
- * The entries must already be durable. Hard state is written before entries, so clearing it in the same write could,
- * after a crash, let the node vote without them. It is therefore cleared by the first request that arrives after they
- * are written.
+ * The entries must already be durable, so only a later request clears the field. Hard state is written before entries:
+ * if one write had both, a crash between the two could let the node vote without the entries.
  */
 function endAbstentionIfCaughtUp(draft: Draft, matchedThrough: LogIndex): void {
   const { state } = draft;
@@ -154,7 +153,7 @@ function createAppendRejection(state: CoreState, conflict?: Conflict): AppendEnt
   return conflict === undefined ? rejection : { ...rejection, conflict };
 }
 
-/** Returns 0 if the disk accepts no more writes. Otherwise at least 1, even if only reserved space is left. */
+/** Maps -Infinity (the disk accepts no more writes) to 0. Otherwise at least 1, even if only reserved space is left. */
 function toReportedSpareBytes(spareBytes: number): number {
   return spareBytes === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, Math.floor(spareBytes));
 }

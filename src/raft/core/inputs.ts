@@ -20,8 +20,8 @@ export type Input =
       readonly wallMs?: number;
     }
   /**
-   * A message has arrived. For a request, `requestId` identifies it for the reply; for a response, it is the id of this
-   * node's own request. `isReachable` is whether this node can connect to the sender; true by default.
+   * A message has arrived. `requestId` pairs a request with its response, whichever node sent the request.
+   * `isReachable` is whether this node can connect to the sender; true by default.
    */
   | {
       readonly type: 'receive';
@@ -45,8 +45,8 @@ export type Input =
   /** The last part of a leader's snapshot has arrived, and the snapshot is intact. */
   | { readonly type: 'snapshotReceived'; readonly snapshot: SnapshotInfo }
   /**
-   * This node has saved a snapshot of its state machine. The log may be compacted up to `coveredThrough`: a restart
-   * does not need those entries, even if this snapshot turns out to be damaged.
+   * This node has saved a snapshot of its state machine. The log may be compacted up to `coveredThrough`, the index
+   * of the oldest retained snapshot. A restart can fall back to that snapshot if the new one is damaged.
    */
   | { readonly type: 'snapshotSaved'; readonly snapshot: SnapshotInfo; readonly coveredThrough: LogIndex }
   /** Entries that the core requested from the log store (`LogRead`), to send them to peer `to`. */

@@ -28,7 +28,7 @@ export interface CoreLog {
   windowBytes: number;
 }
 
-/** The approximate memory use of an entry besides its command, which matters for many small entries. */
+/** The approximate memory use of an entry besides its command. This overhead dominates if commands are small. */
 const ENTRY_OVERHEAD_BYTES = 128;
 
 function estimateEntryBytes(entry: Entry): number {
@@ -159,7 +159,7 @@ export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogInde
   log.windowFirstIndex = logIndex(log.windowFirstIndex + droppedCount);
 }
 
-/** Binary search for the run that contains `index`. Checks the last run first, as the most frequent case. */
+/** Binary search for the run that contains `index`. Tries the last run first, because most lookups hit it. */
 function findRunPosition(log: CoreLog, index: LogIndex): number {
   let low = 0;
   let high = log.runs.length - 1;

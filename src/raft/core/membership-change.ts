@@ -17,7 +17,7 @@ import { type CoreState, hasCommittedInOwnTerm, isSelfCurrentVoter } from './sta
 import { handOverLeadership } from './transfer.ts';
 
 /** Catch-up fails if a learner makes no progress for this many election timeouts. */
-const CATCH_UP_STALL_TIMEOUTS = 20;
+const CATCH_UP_STALL_ELECTION_TIMEOUTS = 20;
 
 /**
  * Catch-up fails after this many rounds, because the log grows faster than the learner receives it. In a round, the
@@ -70,14 +70,14 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
   const isExpected = request.expectIndex === null || request.expectIndex === index;
   if (!isExpected || wouldReplaceVoter(configuration, request)) return { reason: 'expectation-failed', index };
   const isInProgress = state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  // A leader that is not a voter only finishes an interrupted change and steps down, so it would abandon a new one.
+  // A non-voting leader steps down once the previous change is complete, so it could not finish a new change.
   return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
 }
 
 /**
  * Whether the request keeps a voter's id but changes its incarnation (the id of its data directory). One id would
  * then stand for two nodes, whose votes and acknowledgements could not be told apart, so the voter must be removed
- * first. The client must have seen an older configuration, so this counts as `expectation-failed`.
+ * first. Such a request is based on an outdated configuration, so it is refused as `expectation-failed`.
  */
 function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): boolean {
   return [...request.voters, ...request.learners].some(({ id, incarnation }) =>
@@ -87,8 +87,7 @@ function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): b
 
 /**
  * Performs the next step of a membership change, if it is possible now. Called after a commit, a response or a
- * timeout. A new leader completes an earlier leader's joint configuration, even though it did not receive the
- * request.
+ * timeout. A new leader also completes an earlier leader's joint configuration, without having received a request.
  */
 export function advanceMembershipChange(draft: Draft): void {
   const { state } = draft;
@@ -146,7 +145,7 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
   const blockingAction = checkTargetQuorum(state, change, newVoters);
   if (blockingAction !== undefined) return blockingAction;
   // A voter with an empty log would delay commits until it has caught up (dissertation 4.2.1).
-  if (!newVoters.every((member) => isLearner(configuration, member))) {
+  if (!newVoters.every((member) => hasLearner(configuration, member))) {
     return { type: 'append', configuration: addLearners(configuration, newVoters) };
   }
   const progress = trackCatchUps(state, change.catchUps, newVoters);
@@ -168,7 +167,7 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
 
 /**
  * Returns `wait` while a new voter is unresponsive, `fail` once it has stalled, and otherwise undefined. Catch-up
- * alone does not detect this: in an idle cluster, a dead learner still has the complete log.
+ * alone does not detect a failed node: in an idle cluster, a dead learner still has the complete log.
  */
 function checkNewVotersResponsive(
   state: CoreState,
@@ -182,7 +181,7 @@ function checkNewVotersResponsive(
 }
 
 /** Whether `member` is a learner of `configuration`, with the same address and incarnation. */
-function isLearner(configuration: Configuration, member: Member): boolean {
+function hasLearner(configuration: Configuration, member: Member): boolean {
   const learner = configuration.learners.find(({ id }) => id === member.id);
   return learner !== undefined && areSameMembers([learner], [member]);
 }
@@ -204,7 +203,7 @@ function checkTargetQuorum(
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal };
 }
 
-/** Refuses unless a majority of C_new is responsive and has no reservation (permission for a planned stop). */
+/** Refuses if C_new lacks a responsive majority, not counting `reserved` nodes, which have permission to stop. */
 function findQuorumRisk(
   state: CoreState,
   change: MembershipChange,
@@ -237,7 +236,7 @@ function appendConfiguration(draft: Draft, configuration: Configuration): void {
 
 /**
  * Hands over leadership and steps down. A leader that is not in C_new leads until C_new is committed, without
- * counting itself (§6). A learner that was elected steps down after its no-op entry is committed.
+ * counting itself (§6). A learner can be elected too (see `mayCampaign`), and leads until its no-op is committed.
  */
 function stepDownAsNonVoter(draft: Draft): void {
   draft.state.leaderlessSinceMs = draft.state.nowMs;
@@ -300,7 +299,7 @@ function advanceCatchUp(state: CoreState, catchUp: CatchUp, id: NodeId): CatchUp
 }
 
 function hasStalled(state: CoreState, { progressMs }: CatchUp): boolean {
-  return state.nowMs - progressMs > CATCH_UP_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
+  return state.nowMs - progressMs > CATCH_UP_STALL_ELECTION_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 function createCatchUp(state: CoreState): CatchUp {

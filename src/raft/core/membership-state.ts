@@ -18,7 +18,7 @@ export interface MembershipChange {
   readonly reserved: readonly string[];
   /** The catch-up progress of each new voter. Empty until the new voters have been added as learners. */
   readonly catchUps: Map<NodeId, CatchUp>;
-  /** Why the change failed; null if it has not. After a failure, the learners that it added are removed again. */
+  /** Why the change failed; null if it has not. A failed change removes the learners that it added. */
   refusal: ChangeRefusal | null;
 }
 
@@ -34,6 +34,6 @@ export interface CatchUp {
   /** When the learner last received data or, once it has caught up, when it was last in contact. */
   progressMs: number;
   matchIndex: LogIndex;
-  /** Whether the learner has caught up. Stays true: under load, several learners may never finish a round together. */
+  /** Whether the learner has ever caught up. Under load, several learners may never all be caught up at once. */
   isDone: boolean;
 }

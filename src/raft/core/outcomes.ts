@@ -1,4 +1,4 @@
-// Settles pending client requests: after a commit, or when this node loses leadership.
+// Settles pending client requests after a commit or a loss of leadership. `draft` collects the current step's effects.
 
 import type { LogIndex } from '../model/brands.ts';
 import type { Draft } from './draft.ts';

@@ -18,7 +18,7 @@ export function receiveProposals(draft: Draft, proposals: readonly Proposal[]): 
   else appendProposals(draft, proposals);
 }
 
-/** Buffers proposals until the leadership transfer ends (dissertation 3.10). They count as pending. */
+/** Buffers proposals until the leadership transfer ends (dissertation 3.10). The pending limits include them. */
 function bufferProposals(draft: Draft, proposals: readonly Proposal[]): void {
   const { state } = draft;
   let refusal: ProposalRefusal | null = null;
@@ -54,7 +54,7 @@ export function appendProposals(draft: Draft, proposals: readonly Proposal[]): v
   replicateToAll(draft);
 }
 
-/** Whether the spare disk space is under twice the limit on pending bytes: commands go to the log and a snapshot. */
+/** Whether a full backlog of commands may not fit on a disk. Each command goes to the log and to a snapshot. */
 export function isLowOnSpace({ options }: CoreState, spareBytes: number): boolean {
   return spareBytes < 2 * options.limits.pendingProposalBytesMax;
 }
@@ -78,7 +78,7 @@ function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: P
   return isQuorum(state.configuration, (id) => {
     const isSelf = id === state.options.id;
     const spareBytes = isSelf ? state.spareBytes : (state.peers.get(id)?.spareBytes ?? 0);
-    // A disk that accepts no more writes shows as -Infinity on this node, and as 0 in a peer's response.
+    // Without `needsSpace`, any writable disk will do. An unwritable disk has -Infinity on this node, and 0 on a peer.
     const canStore = needsSpace ? spareBytes >= neededBytes : spareBytes > (isSelf ? Number.NEGATIVE_INFINITY : 0);
     return canStore && (isNewLeader || hasRecentContact(state, id));
   });

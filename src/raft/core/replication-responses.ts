@@ -15,7 +15,7 @@ import { becomeFollower } from './roles.ts';
 import type { CoreState, InFlightRequest, PeerProgress } from './state.ts';
 import { advanceTransfer } from './transfer.ts';
 
-/** Responses may arrive in any order. One from an earlier term of this leader matches no request id. */
+/** Responses may arrive in any order. A response to a request of an earlier term matches no request id. */
 export function receiveFollowerResponse(
   draft: Draft,
   from: NodeId,
@@ -59,7 +59,7 @@ export function receiveFollowerResponse(
   if (state.peers.has(from)) replicateTo(draft, from, progress);
 }
 
-/** For a snapshot chunk, uses the peer's count: `bytes` is only an upper bound, as the last chunk is shorter. */
+/** For a snapshot chunk, uses the peer's `receivedBytes`, because the request's `bytes` is only an upper bound. */
 function countDeliveredBytes(
   response: AppendEntriesResponse | InstallSnapshotResponse,
   { snapshot }: PeerProgress,

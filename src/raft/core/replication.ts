@@ -18,7 +18,6 @@ const HEARTBEATS_IN_FLIGHT_MAX = 2;
 
 const NO_DATA = new Uint8Array(0);
 
-/** Sends each peer the entries that it lacks, within its limit of in-flight requests. */
 export function replicateToAll(draft: Draft): void {
   for (const [peer, progress] of draft.state.peers) replicateTo(draft, peer, progress);
 }
@@ -93,14 +92,14 @@ export function sendDueHeartbeats(draft: Draft): void {
   }
 }
 
-/** Heartbeats are less frequent if they carry no new commit index, and no read waits for them. */
+/** Heartbeats are less frequent if the peer knows that the whole log is committed and no read is waiting. */
 export function computeHeartbeatDueMs({ options, log, readRound }: CoreState, progress: PeerProgress): number {
   const isIdle = progress.knownCommitIndex === log.lastIndex && readRound === null;
   const idleIntervalMs = options.idleHeartbeatMs - progress.roundTripMs;
   return progress.lastSentMs + Math.max(options.heartbeatMs, isIdle ? idleIntervalMs : 0);
 }
 
-/** Drops requests that timed out, so that others can be sent. */
+/** Drops requests that timed out, which frees their in-flight slots. */
 export function expireInFlightRequests(draft: Draft): void {
   const { state } = draft;
   for (const progress of state.peers.values()) {
@@ -160,15 +159,15 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
 }
 
 /**
- * Sends the next chunk of a snapshot (§7). A transfer starts with the newest snapshot, and continues with it even if
- * a newer one is taken: otherwise a slow peer would restart forever.
+ * Sends the next chunk of a snapshot (§7). The runtime fills in `data`. A transfer keeps its snapshot even if a newer
+ * one is taken: otherwise the transfer to a slow peer would restart forever.
  */
 function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   if (progress.snapshot === null || progress.snapshot.index < state.log.baseIndex) {
     const { index, term } = requirePresent(state.snapshot, 'the snapshot that replaces the log');
-    // `progressMs` is the time of the last progress. If the peer is down, the transfer starts out as stalled, so that
-    // it does not block compaction.
+    // `progressMs` is when the transfer last advanced. A transfer blocks compaction until it stalls, so a transfer to a
+    // peer that is down starts out as stalled.
     const progressMs = hasRecentContact(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
     progress.snapshot = { index, term, receivedBytes: 0, progressMs };
   }

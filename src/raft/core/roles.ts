@@ -11,7 +11,7 @@ import { replicateToAll } from './replication.ts';
 import { isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
 import { abortTransfer, completeTransfer, rejectHeldProposals } from './transfer.ts';
 
-/** Why a node became a follower. It determines what happens to pending proposals. */
+/** Why a node became a follower. The reason determines what happens to pending proposals. */
 export type StepDownReason =
   | 'newer-term'
   | 'leader-found'
@@ -45,8 +45,8 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
   rejectReads(draft);
   rejectHeldProposals(draft);
   abandonMembershipChange(draft);
-  // Proposals normally stay pending, because this node learns their outcome from the new leader. That may never
-  // happen if it has lost its quorum or was removed from the cluster.
+  // Proposals normally stay pending, because this node learns their outcome from the new leader. It may never do so
+  // if it has lost its quorum or left the cluster. (`'removed'` also covers a leader that stays on as a learner.)
   const wasRemoved = reason === 'removed' && !isSelfMember(state, state.configuration);
   if (reason === 'quorum-lost' || wasRemoved) abandonProposals(draft);
 }
@@ -106,7 +106,7 @@ export function becomeLeader(draft: Draft): void {
   state.leaderId = state.options.id;
   draft.events.push({ type: 'leader', leaderId: state.options.id, term: state.currentTerm });
   state.ballot = null;
-  // Winning overrides any earlier sign that this node was removed from the cluster or is blocking an election.
+  // Winning overrides any earlier sign that this node was removed, or that its newer log keeps others from winning.
   state.removalReportedMs = null;
   state.mayBeBlockingElection = false;
   abortTransfer(draft);

@@ -21,8 +21,8 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   const { state } = draft;
   const { index, term, configuration: loggedConfiguration } = snapshot;
   if (hasCommittedEntry(state, index, term)) return;
-  // Truncate in memory so that pending writes of uncommitted entries no longer count. The disk needs no truncation,
-  // because the entire log is replaced.
+  // Truncate in memory, so that pending writes of uncommitted entries cannot raise `durableIndex` later. Cancel the
+  // truncation on disk, because the snapshot replaces the entire log.
   if (state.log.lastIndex > state.commitIndex) truncateLog(draft, logIndex(state.commitIndex + 1));
   draft.truncateFrom = undefined;
   draft.snapshot = snapshot;
@@ -36,7 +36,7 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   abandonProposals(draft);
 }
 
-/** Records a local snapshot, and compacts the log through `coveredThrough`, unless a peer needs the entries. */
+/** Records a local snapshot. Compacts up to the oldest retained one (`coveredThrough`), except what peers need. */
 export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
   const { state } = draft;
   // A newer snapshot from a leader may have been installed while this one was being saved.

@@ -44,7 +44,7 @@ export interface CoreLimits {
   /** The maximum bytes of entries or snapshot data in one AppendEntries or InstallSnapshot request. */
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
-  /** The size to which the window of recent entries in memory is trimmed. */
+  /** The core caches recent entries in memory, and trims that cache (the window) to this size. */
   readonly windowBytesMax: number;
   readonly pendingProposalsMax: number;
   readonly pendingProposalBytesMax: number;
@@ -88,7 +88,7 @@ export interface PeerProgress {
   /** The in-flight requests, by request id. */
   readonly flights: Map<number, InFlightRequest>;
   readonly flow: FlowControl;
-  /** The highest request id answered in this term. It proves that the peer followed this leader after it was sent. */
+  /** The highest request id answered in this term. The peer still followed this leader when that request arrived. */
   confirmedRequestId: number;
   /** When the latest answered request was sent; null if there is none, or after a pause of this process. */
   contactMs: number | null;
@@ -97,9 +97,9 @@ export interface PeerProgress {
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
-  /** When the pending read from the log store for this peer was requested; null if there is none. */
+  /** When the leader began to read entries for this peer from disk; null if no such read is pending. */
   readingSinceMs: number | null;
-  /** The snapshot that the peer is catching up from. Null again once the peer has reached the entries in memory. */
+  /** The snapshot that the peer is catching up from. Reset once the peer needs only entries that are in memory. */
   snapshot: SnapshotProgress | null;
   /** Set if the peer was removed. The leader informs it of the removal, and then stops contacting it. */
   leaving: PeerRemoval | null;
@@ -114,7 +114,6 @@ export interface SnapshotProgress {
   progressMs: number;
 }
 
-/** The removal of a peer that the leader has yet to inform. */
 export interface PeerRemoval {
   /** The index of the configuration that removes the peer. */
   readonly index: LogIndex;
@@ -127,7 +126,7 @@ export interface Ballot {
   readonly requests: Map<number, NodeId>;
   readonly granted: Set<NodeId>;
   readonly beganMs: number;
-  /** The sequence number of the persist that makes the node's own vote durable; null in a pre-vote. */
+  /** The `PendingPersist.sequence` of the disk write that saves the node's own vote; null in a pre-vote. */
   readonly ownVoteSequence: number | null;
   /** Whether the leader requested this election. */
   readonly isTransfer: boolean;
@@ -176,7 +175,7 @@ export interface CoreState {
 
   /** The current configuration: the latest of `configurations` (§6). */
   configuration: Configuration;
-  /** The latest committed configuration and all later ones: those that a truncation can restore. */
+  /** The latest committed configuration and all later ones. A log truncation can make any of them current again. */
   readonly configurations: [LoggedConfiguration, ...LoggedConfiguration[]];
   /**
    * Whether this node has ever been a member with its current data directory. Until then it cannot be removed, and it
@@ -185,8 +184,8 @@ export interface CoreState {
    */
   hasBeenMember: boolean;
   /**
-   * When another node first reported that this node was removed. Null again after contact with a leader, after winning
-   * an election, or after a pause of the process.
+   * When this node first learned of its removal, from a peer or from its own log. Null again after contact with a
+   * leader, after winning an election, or after a pause of the process.
    */
   removalReportedMs: number | null;
   /**
@@ -198,7 +197,7 @@ export interface CoreState {
   // Persistent state. Changes are written with the next persist.
   currentTerm: Term;
   votedFor: NodeId | null;
-  /** The last index of truncated entries that this node may have acknowledged, or 0: see `HardState.abstainThrough`. */
+  /** This node may have acknowledged entries up to here and then lost them; 0 if not. See `HardState`. */
   abstainThrough: LogIndex;
   /** The peer that detected a loss of data on this node: see `HardState.outdatedBy`. */
   outdatedBy: NodeId | undefined;
@@ -217,8 +216,8 @@ export interface CoreState {
   /** Whether no process has run on this data directory before. */
   readonly isFirstStart: boolean;
   /**
-   * The peers that have confirmed since startup that this node's data is complete, each with the voters of its
-   * configuration if it sent them. Null if no confirmation is needed.
+   * A restarted node may run on an old copy of its data. These peers have confirmed that nothing is missing. Each value
+   * holds the voters of that peer's configuration, if the peer sent them. Null if no confirmation is needed.
    */
   readonly dataConfirmations: Map<NodeId, VoterGroups | undefined> | null;
 
@@ -297,9 +296,9 @@ export function isSelfCurrentVoter(state: CoreState): boolean {
 }
 
 /**
- * Whether this node may start an election. A voter may even if an uncommitted configuration removes it, because it
- * may be the only node whose log can win and commit that configuration (dissertation 4.2.2). For the same reason, a
- * learner may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
+ * Whether this node may start an election. A voter campaigns even if an uncommitted configuration removes it: it may
+ * be the only node that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner
+ * may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
   const isEligible = state.mayBeBlockingElection ? isSelfMember : isSelfVoter;
@@ -330,8 +329,8 @@ const PRE_VOTE_HEARTBEATS_MIN = 2;
 const PRE_VOTE_HEARTBEATS_MAX = 6;
 
 /**
- * Schedules the next pre-vote. It comes sooner than an election timeout, because a pre-vote is not disruptive, and
- * nodes that denied the last one because they had recently heard from the leader will soon grant it.
+ * Schedules the next pre-vote, sooner than an election timeout. A pre-vote is not disruptive, and a retry may soon
+ * succeed: nodes deny pre-votes only for a short time after they last heard from the leader.
  */
 export function resetPreVoteTimer(state: CoreState): void {
   const { heartbeatMs } = state.options;

@@ -103,7 +103,7 @@ function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>
   }
 }
 
-/** Terms must stay below 2^53 to be safe integers. A term counts as high once half of that range is used up. */
+/** Terms must stay below 2^53 to be safe integers. A term counts as high in the upper half of that range. */
 const HIGH_TERM_MIN = 2 ** 52;
 
 /** The most that one message may raise a high term. Even a flood of requests then needs years to exhaust terms. */
@@ -150,7 +150,7 @@ function receivePersisted(draft: Draft, sequence: number): void {
   advanceMembershipChange(draft);
 }
 
-/** Only the term matters (§5.1): the transfer target starts its own election. */
+/** Checks only the term (§5.1). The old leader has nothing else to do: the transfer target starts the election. */
 function receiveTimeoutNowResponse(draft: Draft, response: TimeoutNowResponse): void {
   if (response.term > draft.state.currentTerm) becomeFollower(draft, response.term, null, 'newer-term');
 }

@@ -33,7 +33,7 @@ export function computeTickDelayMs(state: CoreState): number {
   const regularDelayMs = options.heartbeatMs / 2;
   if (state.commitIndex < state.log.lastIndex || state.transfer !== null || state.change !== null)
     return regularDelayMs;
-  // A follower resumes regular ticks after half an election timeout without a leader, so failover is not delayed.
+  // An idle follower wakes half an election timeout after it last heard from the leader, so failover is not delayed.
   let dueMs = (state.role === 'leader' ? nowMs : (leaderContactMs ?? -Infinity)) + options.electionTimeoutMsMin / 2;
   if (state.role === 'leader')
     for (const progress of state.peers.values()) dueMs = Math.min(dueMs, computeHeartbeatDueMs(state, progress));
@@ -63,7 +63,7 @@ function tickLeader(draft: Draft): void {
     becomeFollower(draft, state.currentTerm, null, 'disk-stalled');
     return;
   }
-  // Keep this after the checks above: an expired transfer appends proposals, which only a leader may do.
+  // Keep this after the step-down checks: if a transfer times out, a leader appends the proposals that it held back.
   tickTransfer(draft);
   expireInFlightRequests(draft);
   dropUnresponsiveRemovedPeers(state);
@@ -76,14 +76,14 @@ const WRITE_STALL_TIMEOUTS = 2;
 
 /**
  * How long a leader waits for a disk read, in election timeouts. This is longer than for a write, because a slow read
- * delays only one peer. Reads are still checked: a leader with a full proposal queue writes nothing, so only they can
- * reveal a hung disk.
+ * delays only one peer. Reads are still checked: a leader with a full proposal queue writes nothing, so only a read
+ * can reveal that its disk hangs.
  */
 const READ_STALL_TIMEOUTS = 10;
 
 /**
  * Whether a disk read or write has been pending for too long. A leader with a hung disk could send heartbeats forever
- * without completing any request, so it steps down. It cannot be reelected until its own vote is on that disk.
+ * without completing any request, so it steps down. It cannot be reelected until that disk stores its own vote.
  */
 function isDiskStalled(state: CoreState): boolean {
   const readCutoffMs = state.nowMs - READ_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;

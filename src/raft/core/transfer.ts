@@ -20,7 +20,7 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
     draft.outcomes.push({ type: 'transferred', transferId, leaderId: requestedTarget });
     return;
   }
-  // A target needs only the committed entries. It receives the rest during the transfer, when the log does not grow.
+  // Require only the committed entries: the log does not grow during a transfer, so the target can catch up.
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
@@ -57,7 +57,7 @@ export function tickTransfer(draft: Draft): void {
   if (state.role === 'leader') appendProposals(draft, takeHeldProposals(state));
 }
 
-/** Fails the current transfer, because it timed out or this node was elected again. */
+/** Fails the current transfer, if any. Called when the transfer times out, and when this node wins an election. */
 export function abortTransfer(draft: Draft): void {
   const { state } = draft;
   if (state.transfer === null) return;

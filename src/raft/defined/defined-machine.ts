@@ -19,7 +19,7 @@ import {
 } from './protocol.ts';
 import { buildState, generateTokens } from './state-tokens.ts';
 
-/** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only its message can tell. */
+/** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only the message identifies it. */
 const RESOURCE_ERROR_PATTERN =
   /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
 
@@ -51,7 +51,7 @@ export class DefinedMachine implements BuiltInMachine {
     return this.#state;
   }
 
-  /** Rejects whatever `apply` could not run, and adds the machine's name to a command that a user has typed. */
+  /** Adds the machine's name to a command before it enters the log. Throws if `apply` could not run the command. */
   correctCommand(command: Uint8Array): Uint8Array {
     const { name: machineName, commands, schemas = {} } = this.#definition;
     const call = this.#parseRequest(command, 'command', commands);
@@ -155,7 +155,7 @@ export class DefinedMachine implements BuiltInMachine {
   }
 }
 
-/** Encodes a handler's result or exception. Rethrows if stack or memory ran out, which other nodes may not see. */
+/** Encodes a handler's result or exception. Rethrows if stack or memory ran out: other nodes may succeed. */
 function runHandler(handle: () => unknown): Uint8Array {
   try {
     const result = handle();
@@ -163,7 +163,7 @@ function runHandler(handle: () => unknown): Uint8Array {
     if (result instanceof Promise) result.catch(() => {});
     return encodeResult(result);
   } catch (error) {
-    // Only a real error counts: a thrown object may have been built from a client's input.
+    // Inspect only native errors: a handler may throw a client's input, which could imitate a `RangeError`.
     const { name, message, code } = Object(types.isNativeError(error) && error);
     if ((name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(message)) || code === 'ERR_MEMORY_ALLOCATION_FAILED')
       throw error;

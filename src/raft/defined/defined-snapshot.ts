@@ -20,13 +20,13 @@ const TOKEN_WEIGHT = 16;
 /** Everything that a defined machine replicates. */
 export interface DefinedState {
   readonly machineName: string;
-  /** The latest time in an applied command's entry. */
+  /** The highest timestamp of all applied commands. */
   readonly nowMs: number;
   readonly enabledCommands: readonly string[];
   readonly state: unknown;
 }
 
-/** Reads the state lazily, so it must not change before the last line has been taken. */
+/** Reads the state lazily: the state must not change until the caller has consumed the last line. */
 export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Array, void> {
   yield encodeLine([FORMAT_NAME, FORMAT_VERSION, content.machineName, content.nowMs, content.enabledCommands]);
   let line: Token[] = [];

@@ -24,7 +24,7 @@ export type QueryHandlers<State> = Readonly<Record<string, (state: State, input:
 export type Synchronous<Handlers> = {
   readonly [Name in keyof Handlers]: Handlers[Name] extends (...parameters: never) => infer Result
     ? 0 extends 1 & Result
-      ? unknown // `any` would match every type.
+      ? unknown // The result is `any`, which would otherwise count as a promise.
       : [Extract<Result, PromiseLike<unknown>>] extends [never]
         ? unknown
         : 'must not be async'
@@ -118,7 +118,7 @@ export function defineMachine<
   return definition;
 }
 
-/** Checks the shape. `instanceof` would fail, because a `--machine` file imports its own copy of this package. */
+/** Checks the shape, not a class: a `--machine` file imports its own copy of this package, so `instanceof` fails. */
 export function assertDefinition(definition: unknown): asserts definition is UntypedDefinition {
   const problem = findProblem(definition);
   if (problem !== undefined) throw new RaftError('usage', `The definition of the machine is invalid: ${problem}.`);

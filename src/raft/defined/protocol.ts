@@ -1,5 +1,5 @@
 // The requests and responses of a defined machine. A request is one line of text, such as `queue.add "mail"`. A
-// response is JSON, with the same `ok` and `error` as that of the key-value store.
+// response is JSON, with the same `ok` and `error` fields as a response of the key-value store.
 
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -7,14 +7,14 @@ import { formatValue, parseValue } from './value-json.ts';
 
 /** A command or query. */
 export interface Call {
-  /** Undefined if a user has typed the call without it. A command in the log always has it. */
+  /** Undefined if the user typed only `add` for `queue.add`. A command in the log always names its machine. */
   readonly machineName: string | undefined;
   readonly name: string;
   /** The input as JSON; undefined if there is none. */
   readonly inputText: string | undefined;
 }
 
-/** The entry by which a leader enables commands: `queue:enable add take`. */
+/** The log entry after which the cluster accepts the named commands, such as `queue:enable add take`. */
 export interface Enablement {
   readonly machineName: string;
   readonly names: readonly string[];

@@ -6,7 +6,7 @@ import { Buffer } from 'node:buffer';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } from './value-json.ts';
 
-/** A JSON value that stands for itself, or a tag with an argument, such as `["map",2]`. */
+/** A JSON primitive, stored as it is, or a tag with an argument, such as `["map",2]`. */
 export type Token = string | number | boolean | null | readonly [tag: string, argument?: string | number | null];
 
 /** An empty slot of an array, as in `new Array(3)`. It is not `undefined`: methods such as `forEach` skip it. */

@@ -65,7 +65,7 @@ function findTag(object: object): (typeof TAGS)[number] | undefined {
 
 function fromTaggedJson(json: unknown, depth: number): unknown {
   if (typeof json !== 'object' || json === null) return json;
-  // Allow two more levels than the encoder: a response wraps its result in an object, and a tag wraps a primitive.
+  // Allow two more levels than the encoder: a response wraps its result in an object, and a bigint becomes an object.
   if (depth > DEPTH_MAX + 1) throw createTooDeepError();
   const convert = (item: unknown) => fromTaggedJson(item, depth + 1);
   const convertPair = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)] as const;
@@ -100,7 +100,7 @@ function requireText(content: unknown): string {
   return content;
 }
 
-/** Accepts only the form of `Date.toJSON`. Other forms depend on a node's time zone or version. */
+/** Accepts only the form of `Date.toJSON`. Nodes in other time zones or versions may parse other forms differently. */
 function parseDate(text: string | null): Date {
   const date = new Date(text ?? Number.NaN);
   if (date.toJSON() === text) return date;
@@ -109,7 +109,7 @@ function parseDate(text: string | null): Date {
 
 export type ObjectKind = 'object' | 'dictionary' | 'array' | 'map' | 'set' | 'date' | 'bytes' | 'buffer';
 
-/** A subclass is not listed: it would lose its methods when it is decoded. */
+/** Subclasses do not match, because decoding would lose their methods. A `dictionary` has no prototype. */
 const KINDS_BY_PROTOTYPE = new Map<unknown, ObjectKind>([
   [Object.prototype, 'object'],
   [null, 'dictionary'],
@@ -121,7 +121,7 @@ const KINDS_BY_PROTOTYPE = new Map<unknown, ObjectKind>([
   [Buffer.prototype, 'buffer'],
 ]);
 
-/** Some test runners (Jest) run code in another realm, in which the standard classes are other objects. */
+/** Some test runners (Jest) run code in another realm, whose `Map`, `Date` etc. have different prototypes. */
 const KINDS_BY_CLASS_NAME = new Map<unknown, readonly [ObjectKind, (value: object) => boolean]>([
   ['Object', ['object', (value) => Object.getPrototypeOf(Object.getPrototypeOf(value)) === null]],
   ['Array', ['array', Array.isArray]],

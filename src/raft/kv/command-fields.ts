@@ -20,7 +20,7 @@ export function toRejectionResponse(error: KvProblem): KvErrorResponse {
   return { ok: false, error };
 }
 
-/** An unknown field may be a typo, and ignoring it could change the command's meaning. */
+/** Parsers reject unknown fields: such a field may be a typo, and ignoring it could change the command's meaning. */
 export function hasOnlyFields(fields: CommandFields, allowedNames: readonly string[]): boolean {
   for (const name in fields) if (!allowedNames.includes(name)) return false;
   return true;

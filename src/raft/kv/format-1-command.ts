@@ -9,7 +9,7 @@ import { type ParsedKvCommand, parseKvCommand } from './kv-command.ts';
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = encodeUtf8('\n');
 
-/** Parses a logged key-value command by the rules of its entry's feature level, including those of data format 1. */
+/** Parses a logged key-value command by the rules of its entry's feature level, which may be `FORMAT_1_LEVEL`. */
 export function parseKvCommandAtLevel(bytes: Uint8Array, level: number): ParsedKvCommand {
   return level === FORMAT_1_LEVEL ? parseFormat1(bytes) : parseKvCommand(bytes, level);
 }

@@ -10,7 +10,7 @@ export interface IndexedValue {
   readonly index: number;
 }
 
-/** A character takes at most 3 bytes in UTF-8, so a key of this length cannot be too long. */
+/** A UTF-16 code unit takes at most 3 bytes in UTF-8, so a key of this length cannot exceed `KEY_BYTES_MAX`. */
 const SHORT_KEY_LENGTH_MAX = KEY_BYTES_MAX / 3;
 
 /** Creates the query for one item. The leader reads the item directly from its store, without encoding JSON. */
@@ -20,7 +20,7 @@ export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined
     encode,
     decode: decodeGetResponse,
     run: (machine) =>
-      // Only `query` applies the logic of a subclass that overrides it, and rejects a key that is too long.
+      // Fall back to `query` if a subclass overrides it, or if the key may be too long: `query` checks the length.
       machine instanceof KvMachine && machine.query === KvMachine.prototype.query && key.length <= SHORT_KEY_LENGTH_MAX
         ? machine.items.get(key)
         : decodeGetResponse(machine.query(encode())),
@@ -28,7 +28,7 @@ export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined
 }
 
 function decodeGetResponse(bytes: Uint8Array): IndexedValue | undefined {
-  // A subclass, or a leader with another machine, may respond with other types.
+  // The response may have another shape if the leader runs a subclass or a different state machine.
   const response = tryParseJsonBytes(bytes) as KvResponse<'get'> | undefined;
   return response?.found === true && response.index !== undefined
     ? { value: String(response.value), index: response.index }

@@ -50,8 +50,8 @@ export function getRequiredLevel(bytes: Uint8Array): number {
 const TEXT_PUT_PREFIX = encodeUtf8('put ');
 
 /**
- * Whether a command begins like a put, which rules out a lease operation without parsing. A second "op" field could
- * override the first, but the command would still have a "key", which no lease operation accepts.
+ * Whether a command begins like a put, and so cannot be a lease operation. This holds even if a second "op" field
+ * overrides the first: the command still has a "key", which no lease operation accepts.
  */
 export function startsLikePut(bytes: Uint8Array): boolean {
   return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
@@ -59,7 +59,7 @@ export function startsLikePut(bytes: Uint8Array): boolean {
 
 const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
 
-/** Returns undefined unless the query is about leases or locks. Queries are not logged, so no level applies. */
+/** Returns undefined unless the query is about leases or locks. Queries never enter the log, so they need no level. */
 export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
@@ -92,8 +92,7 @@ const JSON_PUT_SUFFIX = encodeUtf8('"}');
 
 /**
  * Fast path: parses a put exactly as `JSON.stringify` writes it, in ASCII and without escapes; returns undefined for
- * anything else. Such puts are by far the most frequent commands, every node parses each one, and this halves the
- * time.
+ * anything else. It takes half the time of `JSON.parse`, and such puts are by far the most frequent commands.
  */
 function tryParsePlainPut(bytes: Uint8Array): Extract<KvCommand, { op: 'put' }> | undefined {
   if (!startsWith(bytes, JSON_PUT_PREFIX)) return undefined;

@@ -31,7 +31,7 @@ export class KvHistory implements ChangeHistory {
   readonly #limits: HistoryLimits;
   /** The ring buffer. It grows to `changesMax` items, then wraps around. */
   readonly #changes: (Change | undefined)[] = [];
-  /** Each slot's estimated size. Recomputing it on eviction is slow: old changes have left the CPU cache. */
+  /** The estimated size of each slot's change. Recomputing it on eviction is slow: old changes are not in CPU cache. */
   readonly #changeSizes: number[] = [];
   /** The slot of the oldest change. */
   #head = 0;

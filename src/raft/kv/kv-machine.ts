@@ -39,8 +39,8 @@ import type {
 const ITEM_OVERHEAD_BYTES = 146;
 
 /**
- * An item with its size and hash precomputed: recomputing them when it is replaced would be slow, because its strings
- * have left the CPU cache by then. Both fields are private, because watches receive this object as their event.
+ * An item that stores its size and hash. Recomputing them when the item is replaced would be slow, because its strings
+ * have left the CPU cache by then. The two fields are private, because watches receive this object as their event.
  */
 class StoredItem implements KvItem {
   readonly index: LogIndex;
@@ -143,8 +143,7 @@ export class KvMachine implements BuiltInMachine {
     const leaseQuery = tryParseLeaseQuery(query);
     if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
     if (leaseQuery !== undefined) return encodeJson(runLeaseQuery(this.#leaseTable, leaseQuery.command));
-    // `true`: a query counts as a line of text, so a trailing CR is dropped.
-    const normalized = normalizeCommand(query, true);
+    const normalized = normalizeCommand(query, /* isLine */ true);
     if (!(normalized instanceof Uint8Array)) throw createInvalidQueryError(normalized);
     const parsed = parseKvCommand(normalized);
     if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
@@ -279,7 +278,6 @@ export class KvMachine implements BuiltInMachine {
     timeMs: number,
   ): KvResponse<'txn'> | KvErrorResponse {
     const putKeys = changes.filter(mayGrowState).map(({ key }) => key);
-    // `whyNotAttach` returns the reason, if any, why these keys cannot join the lease.
     const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
     if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
     const failedPositions = conditions.flatMap((condition, position) =>
@@ -370,6 +368,7 @@ function applyLeaseCommand(
 
 function runLeaseQuery(table: LeaseTable, query: LeaseQuery): KvResponse<LeaseQuery['op']> {
   switch (query.op) {
+    // This only reports the state of the leases. The leader resets their TTLs outside the machine (`LeaseExpiry`).
     case 'renew':
       return {
         ok: true,

@@ -25,7 +25,7 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
       lockWaits.wakeDequeued();
       leaseExpiry.syncWithLeadership();
     },
-    // A snapshot has replaced the leases, so drop their timers. On a leader, `progressed` starts new ones.
+    // A snapshot has replaced the leases, so drop their timers. On a leader, `syncWithLeadership` starts new ones.
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
     query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),

@@ -5,7 +5,7 @@ import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
 import type { SavedLease } from './lease-table.ts';
 
-/** The last put of a key. The store shares this object with the watch history, to save memory and GC time. */
+/** A key with its current value. The same object is the put event in the watch history, to save memory and GC time. */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
 const FORMAT_NAME = 'raft-kv';

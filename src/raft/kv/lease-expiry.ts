@@ -14,10 +14,10 @@ const TICK_MS = 50;
  */
 const TICK_GAP_MS_MAX = 500;
 
-/** Each lease is checked at least once a minute, so that a released lease with a long TTL does not stay in memory. */
+/** Each lease is checked at least once a minute. Otherwise a released lease would stay tracked for its entire TTL. */
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
-/** Ended leases are dropped from memory when they outnumber the live leases by more than this. */
+/** Released and expired leases are untracked in one sweep when they outnumber the live ones by more than this. */
 const SWEEP_THRESHOLD = 1_000;
 
 /** Limits uncommitted expiry commands, so that clients get through if thousands of leases expire at once. */
@@ -54,9 +54,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * Resets leases to their full TTL. Call it after a majority has confirmed this leader in `term`. Afterward, each
-   * lease is either renewed or gone from the state machine. Throws `not-leader`, or the error of a pending expiry
-   * command.
+   * Resets leases to their full TTL. Call it after a majority has confirmed this leader in `term`. On return, each
+   * lease is renewed or gone from the state machine. Throws `not-leader`, or the error of a pending expiry command.
    */
   async renew(ids: readonly number[], term: Term): Promise<void> {
     this.syncWithLeadership();
@@ -165,7 +164,7 @@ class LeaseTimerWheel {
     if (this.#leaseIdsByTick.size > 0) this.#scheduleTick();
   }
 
-  /** Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here. */
+  /** Untracks leases that no longer exist. The state size limit bounds only the memory of live leases. */
   #dropEndedLeases(): void {
     for (const id of this.#expiryTickByLease.keys()) if (this.#findLease(id) === undefined) this.#untrack(id);
     for (const [tick, ids] of this.#leaseIdsByTick) {

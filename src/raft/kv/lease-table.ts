@@ -6,7 +6,7 @@ import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 
-/** Estimated memory, excluding names. A lease's figure includes the leader's timer and a copy for a snapshot. */
+/** Estimated memory, excluding strings. For a lease, it includes the leader's expiry timer and a snapshot's copy. */
 const LEASE_OVERHEAD_BYTES = 500;
 const KEY_OVERHEAD_BYTES = 100;
 const LOCK_OVERHEAD_BYTES = 700;
@@ -67,8 +67,8 @@ export class LeaseTable {
   readonly #sortedLockNames = new SortedKeys();
   readonly #lockNameByToken = new Map<number, string>();
   /**
-   * The creation time of each lease, by id. Snapshots and the state hash omit these times, and cannot include them
-   * without a new cluster feature level, so no command may depend on them.
+   * The creation time of each lease, by id. No command may depend on these times, because snapshots and the state hash
+   * omit them. Adding them there would need a new cluster feature level.
    */
   readonly #createdAtMsByLease = new Map<number, number>();
   #hash = 0;
@@ -166,7 +166,7 @@ export class LeaseTable {
   /** Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), if known. */
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
-    // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.
+    // The id and the token are log indexes. If they are equal, one entry created the lease and granted the lock.
     const beganMs = grant?.token === id ? grant.sinceMs : this.#createdAtMsByLease.get(id);
     return { beganMs, sinceMs: grant?.sinceMs };
   }

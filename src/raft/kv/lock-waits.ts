@@ -7,7 +7,7 @@ export interface LockWaitersDeps extends Pick<MachineHost, 'clock' | 'getLastApp
   readonly machine: LeaseStore;
 }
 
-/** Serves long polls for locks. Every node applies the grants, so waiting needs no connection to the leader. */
+/** Serves long polls for locks. Any node can do so without the leader, since it applies the lock grants itself. */
 export class LockWaiters {
   readonly #deps: LockWaitersDeps;
   readonly #waits = new Set<{ readonly lease: number; end(): void }>();

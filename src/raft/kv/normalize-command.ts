@@ -28,19 +28,18 @@ const QUOTED_COMMAND_PATTERN = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4
 /** Longer commands are not repeated in a suggestion. */
 const SUGGESTED_COMMAND_LENGTH_MAX = 200;
 
-/** Matches a text-form put whose key is not quoted. */
+/** Matches `put KEY ` if the key is printable ASCII and not quoted. */
 const PLAIN_PUT_PATTERN = /^put (?!["'`])[!-~]+ /;
 const EXAMINED_PREFIX_BYTES = 128;
-/** A quoted key without spaces is accepted as is: a program that writes such keys also reads them with quotes. */
+/** Matches a quoted key without spaces. It stays unchanged: a program that writes it also reads it with quotes. */
 const QUOTED_WORD_KEY_PATTERN = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
 const OPENING_BRACE = 0x7b;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Returns the command that the sender probably meant, or a problem if the store would accept but misread it. A node
- * calls this before it logs a command. A command that is invalid even after correction is returned unchanged, because
- * programs rely on the store's error response. A trailing CR is removed only if the command was a line of text
- * (`isLine`).
+ * Returns the command that the sender probably meant, or a problem if the store would accept but misread it. A command
+ * that is invalid even after correction is returned unchanged, because programs rely on the store's error response.
+ * A trailing CR is removed only if `isLine` marks the command as a line of text.
  */
 export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array | CommandInputProblem {
   if (needsNoCorrection(bytes)) return bytes;

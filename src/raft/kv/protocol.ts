@@ -33,8 +33,8 @@ export type LeaseCommand =
   | { readonly op: 'grant'; readonly ttlMs: number }
   | LockCommand
   /**
-   * Ends a lease. A client sends `release`; the leader sends `expire`. `lock` shows readers of the log which lock the
-   * lease was for; if the lease has a different lock or none, the command does nothing.
+   * Removes a lease. A client sends `release`; the leader sends `expire`. The optional `lock` names the lease's lock
+   * for people who read the log. If `lock` is given and is not the lease's lock, the command does nothing.
    */
   | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
 
@@ -54,12 +54,12 @@ export interface LockCommand {
 export type LeaseQuery =
   /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
   | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /** Reports whether a lease holds its lock. While it is queued, the response waits for up to `waitMs`. */
+  /** Reports whether a lease holds its lock. While the lease is queued, the response waits up to `waitMs`. */
   | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
   /** Lists the locks whose names begin with `prefix`. `after` is the last name of the previous page. */
   | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
 
-/** A command or query as its sender writes it. A lock has one slot unless the sender says otherwise. */
+/** A command or query before parsing, when a `lock` command may still omit `slots` (default: 1). */
 export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;
 
 /** Encodes a request with its fields in the given order. Fields that are undefined are left out. */
@@ -117,7 +117,7 @@ export interface KvErrorResponse {
   readonly error: KvProblem;
 }
 
-/** Why the key-value store rejects a command. `other-slots`: the lock is held with a different number of slots. */
+/** `lease-full`: the lease would have too many keys. `other-slots`: the lock is held with another number of slots. */
 export interface KvProblem {
   readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
   readonly message: string;

@@ -33,7 +33,8 @@ export async function executeQuery(
     if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
     return await read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
   }
-  // A `lease` query can wait for a lock. The node that the client contacted waits, not the leader that it forwards to.
+  // A `lease` query asks whether a lease holds its lock. The contacted node waits for that; the leader does not wait
+  // again for a forwarded query.
   if (leaseQuery?.op === 'lease' && options.forwarded !== true)
     await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
   return consistency === 'stale' ? machine.query(query) : await read(query, options);

@@ -23,7 +23,7 @@ import { parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
-/** A `release` command that names a lock ends only a lease of that lock. With this name, it ends no reservation. */
+/** A `release` that names a lock affects only leases of that lock, so with this name it cannot end a reservation. */
 const NON_RESERVATION_LOCK_NAME = 'raft/none';
 
 export interface ReservationsDeps extends MachineHost {
@@ -38,7 +38,7 @@ interface ReservationSighting {
   readonly startCount: number;
 }
 
-/** Runs on the leader. Decides one request at a time, so that two requests cannot together cost the quorum. */
+/** Runs on the leader. Decides one request at a time, so that two grants cannot together break the quorum. */
 export class StopReservations {
   readonly #deps: ReservationsDeps;
   #decisionQueue: Promise<unknown> = Promise.resolve();
@@ -82,7 +82,7 @@ export class StopReservations {
       .concat(this.#proposedNodeId ?? []);
   }
 
-  /** Periodically releases the reservations of nodes that have restarted and caught up, or left the cluster. */
+  /** Releases the reservations of nodes that have restarted and caught up, or left the cluster. Runs periodically. */
   async releaseFulfilled(): Promise<void> {
     const { core, propose } = this.#deps;
     const catchUpIndex = this.#previousCommitIndex;
@@ -120,7 +120,7 @@ export class StopReservations {
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
     const sameOwnerReservation = reservations.find(({ id, owner }) => id === request.id && owner === request.owner);
-    // A retry reuses its owner's reservation, unless the node may have restarted: the reservation then ends soon.
+    // A retry by the same owner reuses the reservation, unless the node may have restarted, which soon releases it.
     const isReusable = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
@@ -226,8 +226,7 @@ export class ReservationGuard {
     if ('lock' in command && command.lock !== undefined) throwIfReservation(command.lock);
     else if ('lease' in command && command.lease !== undefined) {
       const wasLeaseChecked = await this.checkLeaseAccess([command.lease], options);
-      // The lease does not exist yet, and a reservation could get its id before this release is applied. Naming
-      // another lock keeps the release from affecting that reservation.
+      // The lease does not exist yet, so a reservation could still get that lease id before this release is applied.
       if (!wasLeaseChecked && command.op !== 'txn')
         return encodeKvRequest({ ...command, lock: NON_RESERVATION_LOCK_NAME });
     }

@@ -39,7 +39,7 @@ export class Format1Sessions {
     if (refusal !== undefined) return { type: 'refused', refusal: { reason: refusal } };
     this.#lastUsedAtMs.delete(session);
     this.#lastUsedAtMs.set(session, this.#logTimeMs);
-    // The table checks `openedAt`, a log index. This session is already admitted, so use a value that always passes.
+    // The table rejects an unknown session with an old `openedAt` index. This one is admitted, so pass a recent index.
     return this.#table.decide({ ...place, openedAt: index - 1 }, index);
   }
 
@@ -47,8 +47,8 @@ export class Format1Sessions {
    * Converts the sessions to the current format. `index` is the first entry after those of data format 1.
    *
    * A format 1 client that retries an old command sends a log time as `openedAt`, which the current rules could
-   * mistake for a recent log index. To reject such a retry, closed sessions are included with all their commands
-   * marked as acknowledged.
+   * mistake for a recent log index. So that the table rejects such a retry, the result includes closed sessions,
+   * with all their commands marked as acknowledged.
    */
   toTableState(index: LogIndex): SessionTableState {
     const sessions = this.#table.exportState().sessions.map((session) => ({ ...session, lastUsedIndex: index }));

@@ -6,7 +6,7 @@ import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 /** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;
 
-/** The name in the status of a server from `createServer`, which may run any machine. Its hello names no machine. */
+/** The name in the status of a server from `createServer`, which may run any machine. Peers receive no name. */
 export const UNNAMED_MACHINE = 'embedded';
 
 /** The name of a plain `StateMachine` under `startNode`: it has no name of its own, but is not a built-in one. */
@@ -32,15 +32,15 @@ export function isUserMachine(name: string): boolean {
   return name === CUSTOM_MACHINE || isDefinedName(name);
 }
 
-/** Whether nodes with these machines may be in one cluster. An unnamed machine may be any but a defined one. */
+/** Whether nodes with these machines may be in one cluster. An unnamed machine matches all but defined machines. */
 export function canMachinesMix(one: string, other: string): boolean {
   if (one === other) return true;
   return [one, other].includes(UNNAMED_MACHINE) && !isDefinedName(one) && !isDefinedName(other);
 }
 
 /**
- * Whether the machine `name` can have written a snapshot that names the machine `owner` (see `getSnapshotOwner`). A
- * plain machine matches any owner but a defined one: it may have its own format, or wrap the key-value store.
+ * Whether the machine `name` can have written a snapshot for which `getSnapshotMachineName` returns `owner`. A plain
+ * `StateMachine` may have its own format or wrap the key-value store, so it matches all but defined machines.
  */
 export function canOwnSnapshot(name: string, owner: string): boolean {
   if (isDefinedName(name) || isDefinedName(owner)) return name === owner;

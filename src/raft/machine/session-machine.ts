@@ -84,7 +84,7 @@ export class SessionMachine {
     return this.#machine.canGrow?.(command) ?? true;
   }
 
-  /** Normalizes a command before it enters the log. If `isLine`, it is a line of text, whose trailing CR is not data. */
+  /** Normalizes a command before it enters the log. If `isLine`, a trailing CR is part of a line break, not data. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     return this.#machine.correctCommand?.(command, isLine) ?? command;
   }
@@ -115,7 +115,7 @@ export class SessionMachine {
       throw error instanceof WrongMachineError ? error : new ApplyError(index, diagnoseApplyException(error));
     }
     // A custom state machine may be plain JavaScript, so check the type.
-    if (response instanceof Uint8Array) return this.#detach(response);
+    if (response instanceof Uint8Array) return this.#copyIfPlainMachine(response);
     throw new ApplyError(index, diagnoseApplyResult(response));
   }
 
@@ -142,11 +142,11 @@ export class SessionMachine {
 
   query(query: Uint8Array): Uint8Array {
     const response = this.#machine.query(query);
-    return response instanceof Uint8Array ? this.#detach(response) : response;
+    return response instanceof Uint8Array ? this.#copyIfPlainMachine(response) : response;
   }
 
-  /** Copies the response of a plain machine, which may reuse its buffer before the response is sent. */
-  #detach(response: Uint8Array): Uint8Array {
+  /** A plain machine, which has no `MACHINE_NAME`, may reuse its buffer before the response is sent. */
+  #copyIfPlainMachine(response: Uint8Array): Uint8Array {
     // `Buffer.slice` would not copy.
     return this.#machine[MACHINE_NAME] === undefined ? Uint8Array.prototype.slice.call(response) : response;
   }

@@ -25,12 +25,12 @@ export interface Member {
 
 /**
  * The voters and learners (§6). If `oldVoters` is not null, this is the joint configuration C_old,new: every decision
- * needs a majority of `oldVoters` (C_old) and one of `voters` (C_new).
+ * needs a majority of `oldVoters` (C_old) and a majority of `voters` (C_new).
  */
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly oldVoters: readonly Member[] | null;
-  /** Members that receive the log but do not vote (dissertation 4.2.1). If joint, the learners of C_new. */
+  /** Members that receive the log but do not vote (dissertation 4.2.1). In C_old,new, these are C_new's learners. */
   readonly learners: readonly Member[];
 }
 

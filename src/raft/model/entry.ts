@@ -1,6 +1,5 @@
 // Log entries, and the binary encoding of their payloads: client commands, no-ops, configurations and changes of the
-// cluster's feature level. "Data format 1" is the encoding of the first release, which existing logs may still
-// contain.
+// cluster's feature level. "Data format 1" is the first release's encoding, which old logs may still contain.
 
 import { assert } from '../../lib/assert.ts';
 import {
@@ -121,7 +120,7 @@ function encodeWithoutCaller(payload: WritablePayload): Uint8Array {
   }
 }
 
-/** Never throws: an unknown kind or an invalid body decodes as `unknown`, and all nodes stop at that entry. */
+/** Never throws: an unknown kind or an invalid body decodes as `unknown`. A node stops rather than apply that. */
 export function decodePayload(encoded: Uint8Array): Payload {
   const nameEnd = findCallerNameEnd(encoded);
   if (nameEnd === 0) return decodeWithoutCaller(encoded);

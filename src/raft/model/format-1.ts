@@ -7,7 +7,7 @@ import { decodeSessionId, type SessionPlace, validateSessionPlace } from './sess
 /** A pseudo feature level that selects the rules of data format 1. Real levels start at 0. */
 export const FORMAT_1_LEVEL = -1;
 
-/** A command's position in its session, in data format 1. */
+/** A command's session id and sequence number, in data format 1. */
 export interface Format1Place extends Omit<SessionPlace, 'openedAt'> {
   /** The log time when the leader accepted the command. */
   readonly logTimeMs: number;

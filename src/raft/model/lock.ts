@@ -49,8 +49,8 @@ const LISTED_HOLDERS_MAX = 3;
 export const RESERVATION_PREFIX = 'raft/stop/';
 
 /**
- * The start count recorded for an unresponsive node. A leader of version 0.2.0 does not know this special value, and
- * ends a reservation once the node's start count exceeds the recorded one. So the value is too high to be exceeded.
+ * The start count recorded for an unresponsive node. The value must be higher than any real count, because a leader of
+ * version 0.2.0 treats it as a real count, and releases a reservation once the node's start count exceeds it.
  */
 export const UNKNOWN_START_COUNT = 999_999_999;
 
@@ -70,7 +70,7 @@ export function formatReservationName({ id, startCount }: ReservedNode): string 
   return `${RESERVATION_PREFIX}${id}/${startCount}`;
 }
 
-/** Parses the name of a lock as a stop reservation; undefined if it is an ordinary lock. */
+/** Returns undefined if the name belongs to an ordinary lock. */
 export function parseReservationName(lockName: string): ReservedNode | undefined {
   const [, id, startCount] = new RegExp(`^${RESERVATION_PREFIX}(\\d+)/(\\d+)$`).exec(lockName) ?? [];
   return id === undefined ? undefined : { id, startCount: Number(startCount) };

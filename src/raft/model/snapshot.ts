@@ -7,7 +7,7 @@ export interface SnapshotInfo {
   /** The index of the last entry that the snapshot includes. */
   readonly index: LogIndex;
   readonly term: Term;
-  /** The highest entry timestamp up to `index` (not always the last: clocks go backwards); null if there is none. */
+  /** The highest entry timestamp up to `index`, or null. The last entry's may be lower: clocks can go backwards. */
   readonly timeMs: number | null;
   /** The cluster's feature level at `index` (see `LEVEL_MAX`). Absent means 0. */
   readonly level?: number;

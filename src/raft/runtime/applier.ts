@@ -19,8 +19,7 @@ const APPLY_ENTRIES_MAX = 512;
 /** The bytes that an entry takes in the log in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
-/** `readLiveState` yields to the event loop each time it has read this many bytes. */
-const SLICE_BYTES = 16 * 1024;
+const BYTES_BETWEEN_YIELDS = 16 * 1024;
 
 export interface ApplierDeps {
   readonly store: LogStore;
@@ -94,7 +93,7 @@ export class Applier {
     return this.#position;
   }
 
-  /** The cluster feature level that applies to the next entry: see `LEVEL_MAX`. */
+  /** The cluster feature level that applies to the next entry. */
   get level(): number {
     return this.#position.level ?? 0;
   }
@@ -108,7 +107,7 @@ export class Applier {
     return this.#commitIndex - this.lastApplied;
   }
 
-  /** Applies newly committed entries. If busy with earlier ones, drops `entries` to save memory and rereads them. */
+  /** Applies newly committed entries. If still busy, drops `entries` to save memory, and later reads them from disk. */
   advance({ through, entries }: CommittedRange): void {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
@@ -131,12 +130,12 @@ export class Applier {
   async readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
     this.#liveReaderCount++;
     try {
-      let sliceBytes = 0;
+      let bytesSinceYield = 0;
       for (const chunk of chunks) {
         onChunk(chunk);
-        sliceBytes += chunk.length;
-        if (sliceBytes < SLICE_BYTES) continue;
-        sliceBytes = 0;
+        bytesSinceYield += chunk.length;
+        if (bytesSinceYield < BYTES_BETWEEN_YIELDS) continue;
+        bytesSinceYield = 0;
         await this.#yieldToEventLoop();
         if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it read its state.');
       }
@@ -228,6 +227,7 @@ export class Applier {
         configuration = { index: entry.index, configuration: payload.configuration };
         break;
       case 'noop':
+        // A new leader may use another data format than the previous one, and thus other rules for client sessions.
         this.#machine.switchSessionRules(entry.index, level);
         break;
       case 'level':

@@ -62,7 +62,7 @@ const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
 interface RetryState {
   /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
   readonly expectsLeaderChange?: boolean;
-  /** The error of an attempt that may have been applied. It replaces later errors, which would imply it was not. */
+  /** Set if an attempt may have been applied. Thrown instead of later errors, which would imply that none was. */
   outcomeUnknownError?: RaftError;
 }
 
@@ -95,7 +95,7 @@ export class ClientRequests {
     const { place, caller, forwarded } = options;
     validateClientCommand(rawCommand, place);
     const { clusterLevel, machine, machineService } = this.#deps;
-    // Normalize the command. `false`: it is not a line of text, so a trailing CR is data.
+    // Normalize the command. `isLine` is false: a single command is not a line of text, so a trailing CR is data.
     const command = machine.correctCommand(rawCommand, false);
     if (!clusterLevel.supportsCommand(command))
       return clusterLevel.requireSupport(command, options).then(() => this.submitCommand(command, options));
@@ -118,7 +118,7 @@ export class ClientRequests {
   ): AsyncGenerator<CommandResult, void> {
     const { accepted, refusal } = await validateSeries(commands, options, this.#deps);
     let remaining = accepted;
-    // This series may be a later part of a long request. Wait for a leadership transfer that began in the meantime.
+    // A long request arrives as several series. If a leadership transfer began between two, wait for the new leader.
     const retryState: RetryState = { expectsLeaderChange: true };
     while (remaining.length > 0) {
       const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
@@ -216,7 +216,7 @@ export class ClientRequests {
   async takeSnapshot(options: RequestOptions): Promise<StateSnapshot> {
     const { applier, machine, self } = this.#deps;
     await applier.waitUntilApplied(await this.readIndex(options), toWaitLimits(options));
-    // Take the position and the snapshot without an `await` in between, so that they match.
+    // Read the last applied log position and take the snapshot with no `await` in between, so that they match.
     const { position } = applier;
     const state = machine.snapshot();
     if (state === undefined) throw createSnapshotUnsupportedError();
@@ -259,7 +259,6 @@ export class ClientRequests {
   async transferLeadershipIfLeader(): Promise<void> {
     const { core } = this.#deps;
     const voters = getVoterIds(core.configuration);
-    // There is no other voter to transfer to.
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
     // Let a transfer that a client requested finish first.
     if (core.transfer !== null) await this.#waitForLeaderChange(core.options.electionTimeoutMsMax);
@@ -273,8 +272,8 @@ export class ClientRequests {
   }
 
   /**
-   * Proposes a command. Throws synchronously if it would grow a state that is already full. `isChained` ties it to
-   * the preceding proposal: if the core rejects that one, it rejects this one too.
+   * Proposes a command. Throws synchronously if the command could grow a state that exceeds `stateBytesMax`. With
+   * `isChained`, the core rejects this proposal if it has rejected the preceding proposal.
    */
   #propose(
     { command, place, caller, isInternal }: ClientCommand & { readonly isInternal?: true },
@@ -319,6 +318,7 @@ export class ClientRequests {
     const { core, pending, driver, machineService } = this.#deps;
     const { expectIndex, isForced } = request;
     const members = await identifyMembers(request, this.#deps);
+    // `reserved` lists the nodes that have permission to stop.
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
       const refusal = previewMembershipChange(core, { changeId: 0, ...change });
@@ -391,9 +391,8 @@ export class ClientRequests {
   }
 
   /**
-   * Retries with the next leader if the last one lost leadership before it accepted the request, so that clients do
-   * not notice a leadership transfer. A request that was forwarded to this node is not retried here, but by the node
-   * that forwarded it.
+   * Retries with the next leader if the old leader stepped down before accepting the request, so that clients do not
+   * notice a leadership transfer. A request from another node is not retried here: the forwarding node retries it.
    */
   async #retryAcrossLeaderChange<T>(
     options: RequestOptions,
@@ -466,7 +465,7 @@ async function validateSeries(
   try {
     for (const { command: rawCommand, place } of commands) {
       validateClientCommand(rawCommand, place);
-      // Client commands count as lines of text, so a trailing CR is dropped. Forwarded ones are already normalized.
+      // A client sends a series as lines of text, so drop a trailing CR. A forwarding node has already done that.
       let command = machine.correctCommand(rawCommand, options.forwarded !== true);
       if (!clusterLevel.supportsCommand(command)) await clusterLevel.requireSupport(command, options);
       if (options.lacksAdmin === true && machineService.needsScreening(command))

@@ -1,5 +1,5 @@
 // The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
-// Log entries also enable the commands of a defined machine: each by name, once all members implement it.
+// Similarly, a log entry (an enablement) enables a command of a defined machine once all members implement it.
 
 import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
@@ -22,7 +22,7 @@ const NEW_CLUSTER_WAIT_MS = 1_000;
 /** Members send a `Hello` (handshake header) every second. One that is silent for this long counts as stopped. */
 const HELLO_TIMEOUT_MS = 3_000;
 
-/** The index of the first entry of a new cluster's first leader. */
+/** A leader whose term starts at this log index is the first leader of its cluster. */
 const FIRST_TERM_START_INDEX = 1;
 
 export interface ClusterLevelDeps {
@@ -63,7 +63,7 @@ export class ClusterLevel {
     this.#deps = deps;
   }
 
-  /** The cluster's feature level, as far as this node has applied the log. */
+  /** The cluster's feature level, according to the entries that this node has applied. */
   get current(): number {
     return this.#deps.applier.level;
   }
@@ -198,7 +198,7 @@ export class ClusterLevel {
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
 
-  /** Proposes an entry and ignores errors: a timer calls `enableCommands` and `raiseIfNewCluster` again. */
+  /** Proposes an entry. Errors are ignored, because a timer retries `enableCommands` and `raiseIfNewCluster`. */
   #proposeInBackground(payload: WritablePayload): Promise<void> {
     const limits = { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
     return this.#propose(payload, limits).catch(() => {});

@@ -32,7 +32,7 @@ export interface DriverDeps {
 /** The tick timer is rescheduled only if that makes it fire more than this much earlier. */
 const TICK_TOLERANCE_MS = 1;
 
-/** The data for the next disk write, and the messages that wait for it. Both grow during the current write. */
+/** The data for the next disk write, and the messages that wait for it. Both accumulate while the disk is busy. */
 interface NextWrite {
   persist: Persist | null;
   readonly sendAfterPersist: OutgoingMessage[];
@@ -57,7 +57,7 @@ export class CoreDriver {
   #isPassScheduled = false;
   #isStopped = false;
   #lastPassAtMs: number;
-  /** When the tick timer fires; +Infinity if it is not set. -Infinity until `start`, so that no pass sets it. */
+  /** When the tick timer fires; +Infinity if it is not set. Until `start`, -Infinity blocks setting the timer. */
   #tickDueAtMs = Number.NEGATIVE_INFINITY;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
@@ -117,7 +117,7 @@ export class CoreDriver {
     return readId >= (this.#readIds[0] ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Sets the timer that runs a pass even if there is no input, unless it already fires soon enough. */
+  /** Sets the tick timer, which runs a pass even without input. Keeps a timer that already fires soon enough. */
   #scheduleTick(nowMs: number): void {
     const delayMs = computeTickDelayMs(this.#core);
     if (this.#tickDueAtMs <= nowMs + delayMs + TICK_TOLERANCE_MS) return;
@@ -195,8 +195,8 @@ export class CoreDriver {
       return;
     }
     const sendNow = this.#queueWrite(batch);
-    // Start the disk write early, so that the disk and the peers work in parallel. On a busy host a send can be slow,
-    // because the OS may run a local receiver before the call returns. So only one message is sent before the write.
+    // Send only one message before starting the disk write, so that the disk and the peers work in parallel. More sends
+    // could delay the write: on a busy host, the OS may run a local receiver before `send` returns.
     const [firstMessage, ...otherMessages] = sendNow;
     if (firstMessage !== undefined) this.#handlers.send(firstMessage);
     this.#startNextWrite();

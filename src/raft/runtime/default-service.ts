@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { StateMachine } from '../state-machine.ts';
 
-/** Creates a `MachineService` for a state machine that does not provide one. This service only serves queries. */
+/** Creates the `MachineService` (a machine's unreplicated part) for a machine without one. It only serves queries. */
 export function createDefaultService(
   machine: Pick<StateMachine, 'query'>,
   host: Pick<MachineHost, 'read'>,

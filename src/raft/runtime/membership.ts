@@ -36,7 +36,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
   }
 }
 
-/** Queries new and moved nodes before anything is written. Throws `unreachable`, `configuration`, `unsupported`. */
+/** Asks each node with a new id or address for its identity. Throws `unreachable`, `configuration`, `unsupported`. */
 export async function identifyMembers(
   request: MembershipRequest,
   context: {
@@ -54,18 +54,17 @@ export async function identifyMembers(
     const url = address.url ?? null;
     const existingMember = currentMembers.get(address.id);
     if (existingMember !== undefined && existingMember.url === url) return existingMember;
-    // Reject a wildcard host only in new addresses: one that is already stored must not block other changes.
+    // Reject a wildcard host only in a new address. An address that is already stored must not block other changes.
     if (url !== null) throwIfWildcardUrl(url);
     const reportedIdentity = await context.connection.identify(address);
     const expectedIncarnation = existingMember === undefined ? null : findKnownIncarnation(existingMember, context);
     verifyIdentity(address, reportedIdentity, context.self, expectedIncarnation);
     const dispute = context.connection.transport.findDispute?.(reportedIdentity);
-    // A dispute means that the new node remembers another data directory for this node (`asOf` is the new node's commit
-    // index). The new node's data is then from an earlier cluster. If it joined, each member whose data directory it
-    // remembers differently would conclude that it has lost its own data, and stop.
+    // A dispute means that the new node remembers this leader with another data directory. Unless the new node is just
+    // behind (`asOf` is its commit index), its data is from an earlier cluster. If it joined, it would dispute the
+    // members' data directories, and those members would conclude that they have lost their data, and stop.
     if (dispute !== undefined && hasReplacedDataDir(context.core, dispute.asOf))
       throw createEarlierClusterDataError(address);
-    // The node must support the cluster's current feature level.
     if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current) throw createVersionTooOldError(address);
     requireEnabledCommands(address, reportedIdentity, context.clusterLevel.enabledCommands);
     return {
@@ -110,7 +109,7 @@ function createVersionTooOldError({ id, url }: PeerAddress): RaftError {
   );
 }
 
-/** Returns the id of a member's data directory; null if it is not configured and the member never reported it. */
+/** Returns the id of a member's data directory; null if the configuration lacks it and the member never sent it. */
 export function findKnownIncarnation(
   { id, incarnation }: Member,
   { self, peerMemory }: { readonly self: LocalIdentity; readonly peerMemory: PeerMemory },

@@ -56,6 +56,7 @@ export class PeerRequests implements TransportHandlers {
     snapshotTransfer.storeChunk(message).then(passToCore, (thrown: unknown) => {
       const error = toRaftError(thrown);
       this.#pendingReplies.delete(requestId);
+      // `unsupported`: the snapshot is from a newer version, so this node can never catch up.
       if (error.code === 'unsupported') this.#deps.onFailure(error);
       else this.#warnOnce(`A snapshot from node ${from} could not be stored: ${error.message}`);
     });
@@ -85,7 +86,7 @@ export class PeerRequests implements TransportHandlers {
 
   /**
    * Handles an identity conflict. `twin`: another process uses this node's id. `foreign`: the peer belongs to another
-   * cluster. `outnumbered`: likewise, and this node is probably the misconfigured one.
+   * cluster. `outnumbered`: like `foreign`, but this node is probably the misconfigured one.
    */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {
     if (kind === 'twin') this.#deps.onFailure(createDuplicateNodeError(reason));

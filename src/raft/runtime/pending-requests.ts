@@ -120,7 +120,7 @@ export class PendingRequests {
     else this.#commands.resolve(proposalId, { index: result.index, term: result.term, response: result.response });
   }
 
-  /** Rejects the command at which the state machine failed, and all commands that wait behind it. */
+  /** Rejects the command that made the state machine fail, and all other waiting commands. */
   onApplyFailure(reason: ApplyError): void {
     const committed = this.#awaitingApply.find(({ index }) => index === reason.index);
     if (committed !== undefined) this.#commands.reject(committed.proposalId, createApplyError(reason));

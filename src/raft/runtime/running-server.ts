@@ -86,9 +86,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { clock, logger } = options;
     const { store, snapshots, self, peerMemory, recovered } = storage;
     const { clusterId } = self;
-    const start = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
+    const startPosition = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder }, this);
-    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition: start }, this);
+    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition }, this);
     const pending = new PendingRequests(clock, recorder);
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
@@ -187,14 +187,14 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return readCommittedPage({ ...this.#deps, store: this.#deps.storage.store, applier: this.#applier }, from);
   }
 
-  /** Tests an idle disk, so that `getStats` can report whether it accepts writes. */
+  /** Makes a test write if the disk has been idle, so that `getStats` can report whether the disk accepts writes. */
   async checkDisk(): Promise<void> {
     await this.#diskCheck.run(this.#deps.recorder.diskIdleForMs);
   }
 
   getStats(): ServiceStats {
     const { options, machine, recorder, core, storage, connection, stateHashes } = this.#deps;
-    const { failure, elapsedMs } = this.#diskCheck;
+    const { failure, elapsedMs: testWriteElapsedMs } = this.#diskCheck;
     const disk = {
       logBytes: storage.store.logBytes(),
       ...this.#snapshotter.diskStats,
@@ -207,7 +207,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return {
       ...report,
       queues: { ...report.queues, reads: report.queues.reads + this.#sharedReads.uncountedReads },
-      writingForMs: Math.max(report.writingForMs, elapsedMs),
+      writingForMs: Math.max(report.writingForMs, testWriteElapsedMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       watches: this.watches.count,
@@ -287,9 +287,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   /**
-   * Creates the interface through which the `MachineService` (the state machine's non-replicated part) uses this
-   * node. Its methods look up `this.requests` lazily, because `ClientRequests` is created later and needs the
-   * service.
+   * Creates the interface through which the `MachineService` (the state machine's non-replicated part) uses this node.
+   * The methods look up `this.requests` lazily: `ClientRequests` needs the service, so it is created later.
    */
   #createMachineHost({ core, options, storage, connection }: RunningServerDeps, applier: Applier): MachineHost {
     return {
@@ -307,10 +306,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  /**
-   * Saves the commit hint (a lower bound on the commit index) only after a clean stop: after a failure, nothing more
-   * may be written.
-   */
+  /** Saves the commit hint first, but only on a requested stop: after a failure, nothing more may be written. */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { storage, options } = this.#deps;
     if (reason === null) await this.#logMaintenance.saveCommitHint();
@@ -360,11 +356,11 @@ async function readCommittedPage({ core, applier, machine, store }: LogPageDeps,
   }
   if (entries.length === 0 && from < store.firstIndex())
     throw new RaftError('compacted', `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`);
-  // The hash is of the state at `lastApplied`, so only the page that ends there carries it.
+  // The hash describes the state at `lastApplied`, so only the page that ends at that index carries the hash.
   return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
 }
 
-/** Returns undefined if the state cannot be encoded. A backup then has no snapshot, and still needs the entries. */
+/** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
 function tryHash(machine: LogPageDeps['machine']): number | undefined {
   try {
     return machine.hash();

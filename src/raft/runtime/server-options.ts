@@ -20,7 +20,7 @@ export interface ServerOptions {
   readonly timing: Timing;
   /** Returns the CPU and memory usage of the process; null in a simulation. */
   readonly usage?: () => ProcessUsage | null;
-  /** The seed for all random choices of this start of the server. */
+  /** The seed for all random choices that the server makes until it stops. */
   readonly seed: number;
   /** The highest feature level (version of the rules for applying entries) to support. Default: `LEVEL_MAX`. */
   readonly levelMax?: number;

@@ -22,7 +22,7 @@ interface ReadGroup {
   size: number;
 }
 
-/** Groups linearizable reads. A group shares one read index and promise, and grows until the core sees its request. */
+/** Lets linearizable reads share one read index request. Reads join a group while its request is still queued. */
 export class SharedReads {
   readonly #deps: SharedReadsDeps;
   #group: ReadGroup | undefined;
@@ -33,19 +33,19 @@ export class SharedReads {
     this.#deps = deps;
   }
 
-  /** The waiting reads that the core does not count, because it sees each group as one. */
+  /** The number of waiting reads that the core does not count, because it counts each group as one read. */
   get uncountedReads(): number {
     return this.#waitingCount - this.#groupCount;
   }
 
-  /** Resolves with the state machine once a read that arrives now may see it. Errors: `not-leader`, and those of a read. */
+  /** Resolves with the state machine once it is safe to read linearizably. Errors: `not-leader`, those of a read. */
   join(): Promise<StateMachine> {
     const { core, driver, recorder } = this.#deps;
     if (this.#waitingCount >= core.options.limits.pendingReadsMax) {
       recorder.recordOverloadRejection();
       return Promise.reject(createRejectionError('too-many'));
     }
-    // Once the core has seen a group, its read index may predate a write that this read must reflect.
+    // Once a group's request has reached the core, its read index may predate a write that this read must reflect.
     if (this.#group === undefined || !driver.isReadQueued(this.#group.readId)) this.#group = this.#startGroup();
     this.#group.size++;
     this.#waitingCount++;

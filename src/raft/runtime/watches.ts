@@ -61,7 +61,7 @@ export class Watches {
     }
   }
 
-  /** Wakes all watches. Call it after entries are applied. */
+  /** Call this after entries are applied. */
   wake(): void {
     for (const watch of this.#openWatches) watch.wake();
   }
@@ -108,7 +108,7 @@ class OpenWatch implements Watch {
     this.#onClose = onClose;
   }
 
-  /** Returns the next update, or undefined once closed. A heartbeat has no changes. The first call does not wait. */
+  /** Waits for changes, or returns an empty heartbeat update. The first call does not wait. Undefined once closed. */
   async next(): Promise<WatchNews | undefined> {
     const { clock } = this.#deps;
     const isFirstCall = this.#phase === 'new';

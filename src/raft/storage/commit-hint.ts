@@ -42,7 +42,7 @@ export class CommitHint {
     this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
   }
 
-  /** Makes the hint durable if it has increased. Concurrent calls share a write; the next call retries a failure. */
+  /** Makes the hint durable if it has increased. Concurrent calls share a write; a later call retries if it fails. */
   async save(index: LogIndex): Promise<void> {
     assert(this.#file !== undefined, 'The commit hint is not open');
     if (index > this.#targetIndex) this.#targetIndex = index;

@@ -3,7 +3,7 @@ import { assert } from '../../lib/assert.ts';
 /** The path of the data directory itself. All paths on a `Disk` are relative to it. */
 export const ROOT_DIRECTORY = '.';
 
-/** Splits a path into names (none for the root). No path comes from user input, so one outside the root is a bug. */
+/** Splits a path into names (none for the root). Paths never come from users, so a path outside the root is a bug. */
 export function splitDiskPath(path: string): readonly string[] {
   if (path === ROOT_DIRECTORY) return [];
   const names = path.split('/');

@@ -29,7 +29,7 @@ export interface DurableStoreDeps {
   readonly lock: HeldLock | undefined;
 }
 
-/** A `LogStore` on a `Disk`. After a failed operation it rejects all others: the disk's content is unknown. */
+/** A `LogStore` on a `Disk`. Once an operation fails, all later ones fail too: the disk's content is unknown. */
 export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
   #hardState: HardStateRecord & HardState;
@@ -96,7 +96,7 @@ export class DurableStore implements LogStore {
   async #closeFiles(): Promise<void> {
     await Promise.allSettled([this.#pendingPersist]);
     try {
-      // `cleanly` trims preallocated space. After a failure, skip that: it could fail again or hide what happened.
+      // `cleanly` trims preallocated space. After a failure, trimming could fail too, or hide what happened.
       await this.#deps.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
     } finally {
       await this.#deps.snapshots.close();
@@ -107,7 +107,7 @@ export class DurableStore implements LogStore {
 
   /** Each part of the batch is durable before the next starts. See `Effects` for why this order is safe. */
   async #persistInOrder(batch: PersistBatch): Promise<void> {
-    // Avoid `await` if the lock was verified recently: it would delay the write until the caller yields.
+    // Check the directory lock only if it was not verified recently: `await` delays the write until the caller yields.
     if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {
       assertValidTransition(this.#hardState, batch.hardState);

@@ -96,9 +96,8 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
 }
 
 /**
- * Completes the conversion from data format 1. Call it when everything else in the directory is durable: after a
- * crash before this point, the next start repeats the conversion. Returns a message for the operator, if it
- * converted.
+ * Marks the conversion from data format 1 as complete; until then, each start repeats the conversion. Call it when
+ * all other files are durable. Returns a message for the operator, or undefined if the format was already current.
  */
 export async function finishFormatConversion(
   disk: Disk,
@@ -113,7 +112,7 @@ export async function finishFormatConversion(
   );
 }
 
-/** Throws `damaged` if a directory without `node.json` has a log, or is not allowed to be empty. */
+/** Checks a directory without `node.json`. Throws `damaged` if it has a log, or if `blankDirectory` is `refuse`. */
 async function requireInitializable(disk: Disk, options: DirectoryOptions): Promise<void> {
   const { directory, identity } = options;
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {

@@ -1,6 +1,6 @@
 // Replaces the log on disk with a leader's snapshot, safely across crashes. The snapshot file's suffix records the
-// progress: `.incoming`, `.received`, `.installing`, `.snapshot`. A snapshot that this node is taking itself ends in
-// `.new`.
+// progress: `.incoming` (partial), `.received` (complete), `.installing` (the log is being replaced), `.snapshot`.
+// A snapshot that this node is still writing from its own state ends in `.new`.
 
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Disk } from './disk.ts';
@@ -31,7 +31,7 @@ export async function installReceivedSnapshot(
   return await replaceLog(disk, index, limits);
 }
 
-/** Makes the names of all snapshots durable, and completes an installation that a crash interrupted. */
+/** Syncs the snapshot directory, and completes an installation that a crash interrupted. */
 export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): Promise<void> {
   const names = await disk.list(SNAPSHOT_DIRECTORY);
   // A killed process may have left a rename unsynced. If a power loss undid it, the log would be replaced twice.

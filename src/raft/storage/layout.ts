@@ -25,7 +25,7 @@ export function getSegmentPath(firstIndex: LogIndex): string {
   return `${LOG_DIRECTORY}/${padIndex(firstIndex)}.log`;
 }
 
-/** `index` is that of the snapshot's last entry. */
+/** `index` is the last log index that the snapshot covers. */
 export function getSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.snapshot`;
 }

@@ -27,7 +27,7 @@ export interface LockHolder extends ProcessIdentity, DirectoryInode {
   readonly token: string;
 }
 
-/** `unknown` if the holder is on another host, predates a reboot, or has no socket: only its heartbeat can tell. */
+/** `unknown`: the holder is on another host, ran before a reboot, or has no socket. Only its heartbeat can tell. */
 type Liveness = 'alive' | 'dead' | 'unknown';
 
 /**
@@ -103,7 +103,7 @@ async function probeSocket(directory: string, token: string): Promise<Liveness> 
   }
 }
 
-/** Throws if the path is too long. On Linux it never is, because it goes through the directory's descriptor. */
+/** Throws if the path is too long. On Linux, the path is always short, because it uses the directory's descriptor. */
 function getSocketPath(directory: string, directoryHandle: FileHandle, token: string): string {
   const base = process.platform === 'linux' ? `/proc/self/fd/${directoryHandle.fd}` : directory;
   const path = join(base, `${LOCK_FILE}.${token}.socket`);

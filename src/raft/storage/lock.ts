@@ -140,7 +140,7 @@ export class HeldLock {
     }
   }
 
-  /** Releases the lock. If another process has taken it in the meantime, its lock file is left alone. */
+  /** Deletes the lock file, unless another process has taken over the lock in the meantime. */
   async release(): Promise<void> {
     clearInterval(this.#heartbeatTimer);
     if (await this.#hasOwnToken()) await tryUnlink(this.#path);
@@ -202,7 +202,7 @@ async function takeOverStaleLock(context: LockContext, newLockPath: string): Pro
   if (staleLock === undefined) return false;
   await throwIfHolderAlive(lockPath, staleLock, context);
   if (!(await claimStaleLock(staleLock, context, newLockPath))) return false;
-  // The claim also succeeds if another process has already taken over and deleted its own claim.
+  // Check the lock again: another process may have taken over and deleted its claim before this claim was made.
   if ((await readIfExists(lockPath))?.equals(staleLock) !== true) return false;
   await rename(newLockPath, lockPath);
   return true;
@@ -319,7 +319,7 @@ async function readIfExists(path: string): Promise<Buffer | undefined> {
   }
 }
 
-/** A file that remains does no harm, and is deleted when the lock is next acquired. */
+/** Ignores errors: a leftover file does no harm, and is deleted when the lock is next acquired. */
 async function tryUnlink(path: string): Promise<void> {
   await unlink(path).catch(() => {});
 }

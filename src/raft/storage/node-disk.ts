@@ -155,7 +155,7 @@ class NodeDiskFile implements DiskFile {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // Wait for running operations: if the kernel reused the descriptor, they would access another file.
+    // Wait for running operations: after the close, the kernel may reuse their descriptor for another file.
     if (this.#pendingOperations > 0) {
       await new Promise<void>((onIdle) => {
         this.#onIdle = onIdle;

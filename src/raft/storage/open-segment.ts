@@ -13,7 +13,7 @@ export interface SegmentLimits {
   readonly segmentFillBytes: number;
 }
 
-/** The last segment of the log. It is preallocated with zeros: overwriting is almost twice as fast as growing. */
+/** The last segment of the log. It is prefilled with zeros, since overwriting is almost twice as fast as appending. */
 export class OpenSegment {
   readonly segment: Segment;
   readonly #file: DiskFile;
@@ -27,7 +27,7 @@ export class OpenSegment {
     this.#limits = limits;
   }
 
-  /** Creates an empty segment. Its name is durable before it receives an entry. */
+  /** Creates an empty segment, and makes its file name durable before any entry is written. */
   static async create(disk: Disk, firstIndex: LogIndex, limits: SegmentLimits): Promise<OpenSegment> {
     const created = await OpenSegment.open(disk, new Segment(firstIndex), limits);
     await disk.fsyncDir(LOG_DIRECTORY);
@@ -40,6 +40,7 @@ export class OpenSegment {
     return new OpenSegment(segment, file, await file.size(), limits);
   }
 
+  /** False if the open file has been deleted or replaced. */
   isStillAtPath(): Promise<boolean> {
     return this.#file.isStillAtPath();
   }
@@ -107,7 +108,6 @@ export class OpenSegment {
     return this.#file.pread(position, length);
   }
 
-  /** Closes the file without trimming it. */
   async close(): Promise<void> {
     await this.#file.close();
   }

@@ -30,7 +30,7 @@ export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
   readonly identity: NodeIdentity;
 }
 
-/** Compaction deletes only entire segments, so they are sized such that this many fit into the free space. */
+/** At least this many segments should fit into the free space, because compaction frees only entire segments. */
 const SEGMENTS_ON_DISK_MIN = 16;
 
 /**
@@ -71,8 +71,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   if (conversionNotice !== undefined) warnings.push(conversionNotice);
   const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
   const outdatedBy = await outdatedMark.read();
-  // The mark records that the peer `outdatedBy` found this node running on an older copy of its data. Save it again to
-  // both files, `outdated` and `peers`: an earlier release wrote only `peers`, and `peers` may have been lost.
+  // The peer `outdatedBy` found that this node runs on an older copy of its data. The files `outdated` and `peers` both
+  // record this. Rewrite both, as one may lack it: an earlier release wrote only `peers`, and `peers` can get lost.
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...recoveredLog.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;

@@ -8,10 +8,10 @@ import { readSmallFile, replaceFile } from './small-file.ts';
 
 /**
  * The `outdated` file, which records that a peer found this node running on an older copy of its data
- * (`HardState.outdatedBy`). The fixed format of the `state` file has no room for it.
+ * (`HardState.outdatedBy`). The fixed format of the `state` file has no room for this mark.
  *
- * The mark must be as durable as a vote. Peers detect an old copy partly by its low start count, and each start
- * raises that count, so they may not detect it again after a restart.
+ * The mark must be as durable as a vote. A data directory counts the node's starts, and peers detect an old copy
+ * partly by its low count. Each restart raises the count, so the peers may not detect the same copy again.
  */
 export class OutdatedMark {
   readonly #disk: Disk;

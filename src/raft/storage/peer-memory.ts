@@ -11,8 +11,8 @@ const FORMER_MEMBERS_MAX = 32;
 
 /**
  * The `peers` file: the last known start count, term and commit index of each peer. It lets this node detect a peer
- * that returns with older data, even after this node restarts. If the file cannot be read or written, its content is
- * learned again from the peers.
+ * that returns with older data, even after this node restarts. If the file is damaged or cannot be written, the node
+ * learns these values again from the peers.
  */
 export class DiskPeerMemory implements PeerMemory {
   readonly #disk: Disk;
@@ -21,7 +21,7 @@ export class DiskPeerMemory implements PeerMemory {
   #isDirty = false;
   #isClosed = false;
   #hasReportedFailure = false;
-  /** The problem with reading the file, as a message for the operator. */
+  /** A message for the operator if `load` found the file damaged. */
   warning: string | undefined;
   onSaveFailure?: (warning: string) => void;
 

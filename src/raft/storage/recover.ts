@@ -71,7 +71,7 @@ export async function recoverLog(
   };
 }
 
-/** Returns the log's configurations, preceded by the snapshot's if its entry is no longer in the log. */
+/** Returns the configurations in the log. The snapshot's configuration comes first if the log no longer has it. */
 function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,

@@ -124,7 +124,7 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
         segment.append(FRAME_HEADER_BYTES + commandBytes);
         terms.append(logIndex(index), term(frameTerm));
         const commandStart = frameStart + FRAME_HEADER_BYTES;
-        // Fast path: without `ENTRY_MARK`, this is a plain client command, which needs no further checks.
+        // Fast path: every entry but a plain client command starts with `ENTRY_MARK`. Plain commands need no checks.
         if (bytes[commandStart] !== ENTRY_MARK[0]) return;
         const content = bytes.subarray(commandStart, commandStart + commandBytes);
         if (!isSupportedEntry(content, levelMax))
@@ -141,7 +141,7 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
   }
 }
 
-/** Returns the members of the last configuration that can be read from a possibly damaged log; empty without one. */
+/** Returns the members of the last readable configuration in a possibly damaged log, or an empty list. */
 export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   let members: readonly Member[] = [];
   const visitor: ScanVisitor = {

@@ -44,7 +44,7 @@ export class Segment {
     this.#entryCount = index - this.firstIndex;
   }
 
-  /** Returns the first entry that lies within the last `bytesMax` bytes; the last entry if that alone is larger. */
+  /** Returns the index of the first entry that starts in the last `bytesMax` bytes; `lastIndex` if none does. */
   findTailStartIndex(bytesMax: number): LogIndex {
     let index = this.lastIndex;
     while (index > this.firstIndex && this.#endOffset - this.getOffset(logIndex(index - 1)) <= bytesMax) {

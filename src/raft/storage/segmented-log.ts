@@ -110,8 +110,8 @@ export class SegmentedLog {
 
   /**
    * Deletes the segments that have no entry after `index` (§7), oldest first and with a sync after each, so that a
-   * crash leaves no gap. If the open segment starts at or before `index`, a new one is started first, so that this or
-   * a later compaction can delete the old one.
+   * crash leaves no gap. Only closed segments can be deleted, so if the open segment starts at or before `index`, this
+   * first closes it and starts a new segment.
    */
   async compactThrough(index: LogIndex): Promise<void> {
     if (this.#openSegment.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
@@ -141,8 +141,8 @@ export class SegmentedLog {
   }
 
   /**
-   * Reads entries from `from` on: at least one, up to `bytesMax` of commands or `entriesMax`. Empty if `from` is no
-   * longer in the log. The entries come from a single read of one segment and are verified. Errors: `damaged`.
+   * Reads and verifies entries of one segment, starting at `from`. Returns at least one, and stops at `entriesMax` or
+   * at `bytesMax` of commands. Returns none if `from` is no longer in the log. Errors: `damaged`.
    */
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     assert(from >= 1, 'The first entry has index 1');
@@ -157,7 +157,7 @@ export class SegmentedLog {
     }
   }
 
-  /** Whether all segment files are still at their paths, where the next start looks for them. */
+  /** Whether all segment files are still at their paths, where the node looks for them after a restart. */
   async hasAllFiles(): Promise<boolean> {
     for (;;) {
       const [openSegment, removalCountBefore] = [this.#openSegment, this.#removalCount];

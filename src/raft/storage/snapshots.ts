@@ -47,7 +47,7 @@ export class SnapshotFiles implements SnapshotStore {
     return undefined;
   }
 
-  /** Returns the metadata of a snapshot from the leader whose installation a crash has interrupted, if any. */
+  /** If a crash interrupted the installation of a leader's snapshot, returns that snapshot's metadata. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     const index = names.map(parseInstallingName).find((parsedIndex) => parsedIndex !== undefined);
@@ -114,7 +114,7 @@ export class SnapshotFiles implements SnapshotStore {
     });
   }
 
-  /** Finishes a transfer from the leader. Deletes the file and returns undefined if it is damaged. */
+  /** Syncs and verifies the file that `receive` wrote. If the file is damaged, deletes it and returns undefined. */
   async received(index: LogIndex): Promise<SnapshotInfo | undefined> {
     return await this.#trackWrite(async () => {
       const path = getIncomingSnapshotPath(index);
@@ -126,7 +126,7 @@ export class SnapshotFiles implements SnapshotStore {
       }
       const info = await this.#readFile(path, checkSnapshot);
       if (info?.index === index) {
-        // Rename it, so that a transfer from the next leader cannot overwrite or delete it before it is installed.
+        // Rename the file, so that a transfer from the next leader cannot overwrite or delete it before installation.
         await this.#disk.rename(path, getReceivedSnapshotPath(index));
         return info;
       }
@@ -158,7 +158,7 @@ export class SnapshotFiles implements SnapshotStore {
     } finally {
       await file.close();
     }
-    // Verify the file, because it will replace log entries.
+    // Verify the file, because the log entries that it covers will be deleted.
     if ((await this.#readFile(path, checkSnapshot)) === undefined)
       throw new RaftError('disk-failed', `${path} does not contain what was written.`);
     return size;

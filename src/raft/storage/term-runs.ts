@@ -6,7 +6,7 @@ import { type LogIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 export class TermRuns {
   readonly #runs: TermRun[];
 
-  /** `base` is the last index before the log, with its term; undefined if that term is not known. */
+  /** `base` holds the index and term of the entry before the log's first entry; undefined if that term is unknown. */
   constructor(base: TermRun | undefined) {
     this.#runs = base === undefined ? [] : [base];
   }

@@ -49,7 +49,7 @@ export interface AdmissionContext {
   readonly isResponse: boolean;
 }
 
-/** Decides whether to accept messages from the sender of `hello`. Each reason is a clause without a full stop. */
+/** Each reason is a clause without a full stop. */
 export function decideAdmission(hello: Hello, context: AdmissionContext): Admission {
   const { selfHello, clusterLevel, member, remembered, processAtAddress } = context;
   const senderLabel = `node ${hello.id}`;
@@ -72,7 +72,7 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
     return refuse('outdated', `${senderLabel} was started with older data`);
   if (member === undefined || hasOtherIncarnation(hello, context)) return decideForUnknownNode(hello, context);
   if (hello.isOutdated === true) return refuse('outdated', `${senderLabel} has lost data`);
-  // This process was admitted before. A new process must first be verified at its node's address.
+  // Admit a process that was admitted before. A new process must first respond to a probe of its node's address.
   if (remembered?.incarnation === hello.incarnation && !isRestarted) return { type: 'admitted' };
   switch (processAtAddress) {
     case undefined:
@@ -86,7 +86,7 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
 
 /**
  * Decides on a sender that is not a member, or has an unexpected data directory. This node's configuration may be out
- * of date, and it can learn the new one only by accepting requests from such nodes (§6).
+ * of date, and this node can learn the new one only by accepting requests from such senders (§6).
  */
 function decideForUnknownNode(hello: Hello, context: AdmissionContext): Admission {
   const { member, processAtAddress, isFromLeader, isResponse } = context;

@@ -46,7 +46,7 @@ export function decodeAppendHeader(
   };
 }
 
-/** Whether a response is an AppendEntries success with no apply backlog or disk space to report, only a term. */
+/** Whether a response is an AppendEntries success that carries only a term, and so fits `encodeAppendSuccess`. */
 export function isPlainSuccess(response: Response | null): response is AppendEntriesResponse {
   return (
     response?.type === 'appendEntriesResponse' &&

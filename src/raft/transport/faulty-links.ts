@@ -72,9 +72,9 @@ class OneWayLink {
   readonly #queue: Packet[] = [];
   #stopTimer: () => void = () => {};
 
-  constructor(clock: TimerClock, link: { isBlocked(): boolean; delayMs(): number }) {
+  constructor(clock: TimerClock, conditions: { isBlocked(): boolean; delayMs(): number }) {
     this.#clock = clock;
-    this.#conditions = link;
+    this.#conditions = conditions;
   }
 
   send(byteLength: number, deliver: () => void): void {

@@ -39,9 +39,9 @@ export interface DataFindingsOptions {
  * Passes peers' findings about this node's data to the core (docs/decisions/0017-lost-data.md). A reported data loss
  * is accepted no matter which side opened the connection, and even from a peer that this node does not admit.
  *
- * `replaced` is the exception. It only means that the peer expects another data directory, and a leftover node of a
- * deleted cluster would report that about every node of the new one. So it is deferred until the peer proves that it
- * belongs to this cluster.
+ * `replaced` is the exception. It only means that the peer expects another data directory. A node left over from a
+ * deleted cluster would report this about every node of a new cluster. So a `replaced` finding is deferred until the
+ * peer proves that it belongs to this cluster.
  */
 export class DataFindings {
   readonly #options: DataFindingsOptions;
@@ -53,12 +53,12 @@ export class DataFindings {
 
   /**
    * Reports that an admitted peer has found this node's data complete. `voters` lists the voters in the peer's
-   * configuration. It is omitted if the peer sent no finding, but implied one by accepting this node's request.
+   * configuration. It is omitted if the peer only implied the finding, by accepting this node's request.
    */
   reportComplete(peerHello: Hello, voters?: VoterGroups): void {
     this.#deferred.delete(peerHello.id);
-    // The core may use `voters` to let this node vote for the peer. Withhold them if one of them has a deferred
-    // `replaced` finding: they may be the voters of another cluster, in which this node's vote must not count.
+    // The core may use `voters` to let this node vote for the peer. Omit the list if a voter in it sent a `replaced`
+    // finding that is still deferred: the list may be from another cluster, in which this node must not vote.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
     this.#options.report(peerHello.id, 'complete', isDisputed ? {} : { voters });
   }
@@ -77,7 +77,7 @@ export class DataFindings {
     return deferred?.incarnation === incarnation ? { asOf: deferred.asOf } : undefined;
   }
 
-  /** Reports the deferred finding, if any, of a node that has proved that it belongs to this cluster. */
+  /** Reports the deferred finding from `node`, if any. Call it once `node` is known to belong to this cluster. */
   reportDeferred(node: Pick<Member, 'id' | 'incarnation'>): void {
     const basis = this.findDeferred(node);
     if (basis === undefined) return;

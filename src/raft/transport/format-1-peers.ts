@@ -11,7 +11,7 @@ export type Format1PeerGuard = (request: RouteRequest) => RouteResponse | undefi
  * Creates the check for peers that run the first release, which cannot work with this version. Such a peer sends no
  * hello (the handshake header), and identifies itself in three separate headers. The rejection must carry those
  * headers too, or the peer would not log it. The error message appears in the peer's log, so "it" in the message means
- * this node. `warn` receives a message for this node's operator.
+ * this node. `findMemberUrl` returns undefined for a non-member. `warn` receives a message for this node's operator.
  */
 export function createFormat1PeerGuard(
   { id, clusterId, incarnation }: LocalIdentity,

@@ -9,7 +9,7 @@ import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
 import { isDataLoss } from './admission.ts';
 
-/** The strings in a hello are limited because rejection messages quote them. */
+/** The maximum length of a string in a hello. An error message that rejects the sender may quote these strings. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
 
 /** The maximum length of the member list in `Hello.group`, the summary of the sender's cluster. */
@@ -67,7 +67,7 @@ function isOptionalClusterDescription(value: unknown): boolean {
   return value === undefined || (hasValidMembers && Number.isInteger(size) && Number(size) > 0);
 }
 
-/** Whether `value` is a valid verdict of the sender on whether the receiver has lost data. */
+/** Validates `Hello.comparison`: the sender's verdict on whether the receiver's data is complete or partly lost. */
 function isComparison(value: unknown): boolean {
   const finding = getField(value, 'finding');
   const isFinding = finding === 'complete' || isDataLoss(finding);

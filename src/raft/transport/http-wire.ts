@@ -50,8 +50,8 @@ interface PeerPool {
 
 /**
  * Sends messages to peers over HTTP, in the JSON format of peterbourgon/raft. Each side sends its hello (its identity
- * and progress) in a header; a greeting, which carries only the hello, is a POST without a body. Do not use this
- * class with TLS: the responder's id is not checked against its certificate.
+ * and progress) in a header; a greeting, which carries only the hello, is a POST without a body. This class
+ * does not support TLS: it would not check the responder's id against its certificate.
  */
 export class HttpWire implements Wire {
   readonly #pools = new Map<string, PeerPool>();
@@ -97,13 +97,13 @@ export class HttpWire implements Wire {
     if (existing !== undefined) return existing;
     // Retaining no addresses closes all pools.
     if (this.#pools.size >= POOLS_MAX) this.retain([]);
-    const pool = openPool(url, PEER_REQUESTS_MAX, undefined);
+    const pool = openPool(url, PEER_REQUESTS_MAX, /* credentials */ undefined);
     const peerPool = { pool, inFlightCount: 0 };
     this.#pools.set(url, peerPool);
     return peerPool;
   }
 
-  /** The hello is sent with every message, but changes only about once a second. */
+  /** Caching pays, because the hello is sent with every message but changes only about once a second. */
   #encodeHelloCached(hello: Hello): string {
     if (this.#cachedHello?.hello !== hello) this.#cachedHello = { hello, text: encodeHello(hello) };
     return this.#cachedHello.text;

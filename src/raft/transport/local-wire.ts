@@ -37,6 +37,7 @@ export class LocalNetwork {
   createWire(from: string): Wire {
     return {
       send: (to, wireMessage, onReply) => this.#send(from, getLocalAddress(to), wireMessage, onReply),
+      // There are no connections to keep or close.
       retain: () => {},
       stop: async () => {},
     };

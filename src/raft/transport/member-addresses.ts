@@ -10,10 +10,10 @@ import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
 import type { AdmissionContext } from './admission.ts';
 
-/** Which process responded at a sender's address: `'it'` is the sender, `'another process'` has the same node id. */
+/** Who responded at a sender's address: the sender itself (`'it'`), or `'another process'` with the same node id. */
 type ProcessAtAddress = NonNullable<AdmissionContext['processAtAddress']>;
 
-/** Sends a greeting (only a hello) to an address. `onResult` gets the responder's hello, or undefined if none. */
+/** Sends a message that contains only a hello. `onResult` gets the responder's hello, or undefined if none arrives. */
 export type Greet = (to: PeerAddress, onResult: (hello: Hello | undefined) => void) => void;
 
 export interface AddressMove {
@@ -111,7 +111,7 @@ export class MemberAddresses {
   }
 }
 
-/** Returns the moves that the operator has declared (`--moved`), by member. `inForce` is the current configuration. */
+/** Returns the moves that the operator has declared (`--moved`), by member. `inForce` lists the current members. */
 export function collectOperatorMoves(
   { all, inForce }: KnownMembers,
   newUrls: ReadonlyMap<NodeId, string> | undefined,

@@ -120,7 +120,7 @@ class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
-/** Matches the sender's id, to turn it into a string: Go writes ids up to 2^64-1, which `JSON.parse` would round. */
+/** Finds the sender's id, to quote it before parsing: Go writes ids up to 2^64-1, which `JSON.parse` would round. */
 const SENDER_ID_PATTERN = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
 
 /** Returns undefined if the body is malformed. */
@@ -128,7 +128,7 @@ export function decodeRequest(type: RequestType, body: Uint8Array): Request | un
   return decodeJsonBody(body, (fields) => parseRequest(type, fields));
 }
 
-/** `type` is that of the request. Returns undefined if the body is malformed. */
+/** Decodes the response to a request of `type`. Returns undefined if the body is malformed. */
 export function decodeResponse(type: RequestType, body: Uint8Array): Response | undefined {
   return decodeJsonBody(body, (fields) => parseResponse(type, fields));
 }
@@ -210,7 +210,7 @@ function parseCommand(value: unknown): Uint8Array {
 function decodeBase64(value: unknown): Uint8Array {
   if (typeof value !== 'string') throw new MalformedMessage('base64 is missing');
   const { buffer, byteOffset, length } = Buffer.from(value, 'base64');
-  // The decoder skips invalid characters, so compare the length with that of valid base64.
+  // The decoder silently skips invalid characters, so detect them by a result that is shorter than expected.
   const padding = value.endsWith('==') ? 2 : value.endsWith('=') ? 1 : 0;
   if (length > FRAME_COMMAND_BYTES_MAX || length !== (value.length / 4) * 3 - padding)
     throw new MalformedMessage('not base64, or too long');

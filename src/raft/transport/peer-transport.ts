@@ -62,7 +62,7 @@ export interface PeerTransportOptions extends NetworkNode {
   readonly wire: Wire;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** New member addresses that the operator has declared. Each applies until the member's configured address changes. */
+  /** New member addresses that the operator has declared. Each expires when the configured address changes. */
   readonly moved?: ReadonlyMap<NodeId, string> | undefined;
   /** The data directory to name in suggested commands. Undefined if `raft node run` cannot start this node. */
   readonly dataDir?: string | undefined;
@@ -70,7 +70,7 @@ export interface PeerTransportOptions extends NetworkNode {
   readonly certificate?: readonly string[] | undefined;
   /** Returns the base URL on which this process listens, or undefined if it does not listen. */
   listensAt(): string | undefined;
-  /** Whether this process has rejected the certificate at a base URL, and has already logged that. */
+  /** Whether this process has rejected the certificate at a base URL. Such a rejection is already logged. */
   isRefused?(url: string): boolean;
 }
 
@@ -121,7 +121,7 @@ export class PeerTransport implements Transport {
       report: (...finding) => this.#handlers?.compared(...finding),
       isMember: (hello) => this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
       isSoleQuorum: () => options.isQuorum((voterId) => voterId === self.id),
-      // Warn only if this node is an initial member. The configuration has a null `incarnation` for those.
+      // Warn only if this node is an initial member, whose `incarnation` in the configuration is null.
       onDeferred: (reporterId) =>
         this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId, options.dataDir)),
     });
@@ -182,13 +182,13 @@ export class PeerTransport implements Transport {
     if (hasNewAddress) this.#checkSelfAddresses();
   }
 
-  /** Returns a member's current URL; undefined if it is not a member, and null if it runs in this process. */
+  /** Returns a peer's current URL; undefined if `id` is not a peer, and null if the peer runs in this process. */
   findMemberUrl(id: NodeId): string | null | undefined {
     const member = this.#peers.get(id)?.member;
     return member && this.#addresses.getUrl(member);
   }
 
-  /** Finds a deferred claim by `node` that this node's data directory was replaced. */
+  /** Finds a deferred finding from the peer `node` that this node's data directory was replaced. */
   readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
@@ -230,7 +230,7 @@ export class PeerTransport implements Transport {
     const comparison = findComparisonAboutSelf(hello, selfHello);
     if (isDataLoss(comparison?.finding)) this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
     switch (admission.type) {
-      // No decision yet: this node must first probe the sender's address, or update its configuration.
+      // No decision yet. Probe the sender: greet its address, to see which process responds there.
       case 'unclear':
         this.#probeSender(hello, isFromLeader);
         return reply({ type: 'lost', hello: selfHello });
@@ -241,7 +241,7 @@ export class PeerTransport implements Transport {
           hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : selfHello,
         });
       case 'admitted':
-        // Probe a trusted address that is not in use here yet: the sender may have moved before this node started.
+        // The sender may have moved before this node started. If so, and the move is confirmed, probe its new address.
         if (this.#isMoveConfirmed(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
           this.#probeSender(hello, isFromLeader);
         break;
@@ -282,7 +282,7 @@ export class PeerTransport implements Transport {
       processAtAddress,
     };
     const admission = decideAdmission(hello, context);
-    // A request may claim any id. So record the sender only if the sender itself (`it`) has responded at its address,
+    // A request may claim any id. So record the sender only if a probe of its address reached this same process (`it`),
     // or if its data directory is known.
     const isIdentified = processAtAddress === 'it' || remembered?.incarnation === hello.incarnation;
     if (admission.type === 'admitted' && member !== undefined && !hasOtherIncarnation(hello, context) && isIdentified) {
@@ -325,8 +325,8 @@ export class PeerTransport implements Transport {
 
   /**
    * Whether a member may be trusted at an address other than its configured one: the operator has declared the move,
-   * or other nodes have elected the member as leader. Otherwise, a copy of its data could vote while the real node is
-   * merely partitioned.
+   * or other nodes have elected the member as leader. Without this rule, a process that runs on a copy of the member's
+   * data could vote while the real member is only partitioned.
    */
   #isMoveConfirmed(hello: Hello, isFromLeader: boolean): boolean {
     const isElected = isFromLeader && !this.#options.isQuorum((id) => id === hello.id);
@@ -358,7 +358,7 @@ export class PeerTransport implements Transport {
     this.#sendOnWire(this.#addresses.getAddress(peer.member), greeting, (reply) => this.#handleReply(peer, reply));
   }
 
-  /** Handles a reply from a peer's address. Returns whether its vote or acknowledgement may count. */
+  /** Handles a reply from a peer's address. Returns whether the responder's vote or acknowledgement may count. */
   #handleReply(peer: Peer, reply: WireReply): boolean {
     const { id } = peer.member;
     const { hello } = reply;
@@ -383,7 +383,7 @@ export class PeerTransport implements Transport {
     return true;
   }
 
-  /** Stores a finding for the next greeting. A new data loss is sent at once, because the peer might vote. */
+  /** Stores a finding for the next greeting. A new finding of data loss is sent at once, to stop the peer voting. */
   #recordFinding(peer: Peer, hello: Hello, admission: Admission): void {
     const finding = toDataFinding(hello, admission);
     const isNewLoss = isDataLoss(finding) && peer.findingToSend?.run !== hello.run;
@@ -402,7 +402,7 @@ export class PeerTransport implements Transport {
     return group && describeMemberDifference(summarizeLocalCluster(this.#selfMember, this.#peers), id, group);
   }
 
-  /** Records whether the peer accepted this node's message, which also confirms that this node lost no data. */
+  /** Records whether the peer accepted this node's message. A peer accepts only if it sees no data loss here. */
   #recordAcceptance(peer: Peer, reply: WireReply): void {
     const { id } = peer.member;
     if (reply.type === 'answered') {
@@ -414,7 +414,7 @@ export class PeerTransport implements Transport {
       this.#reportOtherCluster(peer, reply.hello, reply.reason);
   }
 
-  /** Checks this node's address and, after a move, its old one, where the original process may still be running. */
+  /** Checks who responds at this node's address and, after a move, at the old one: the old process may still run. */
   #checkSelfAddresses(): void {
     const isStarted = this.#handlers !== undefined;
     this.#selfAddressChecker.setUrls(
@@ -444,7 +444,7 @@ export class PeerTransport implements Transport {
       : { ...hello, comparison: { ...findingToSend, voters: this.#options.voters() } };
   }
 
-  /** Builds the hello for a node of another cluster, which adds this cluster's members and size. */
+  /** Builds the hello for a node of another cluster. Its `group` holds this cluster's members and size. */
   #buildOtherClusterHello(): Hello {
     return { ...this.#getSelfHello(), group: summarizeLocalCluster(this.#selfMember, this.#peers) };
   }
@@ -470,8 +470,8 @@ function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummar
 }
 
 /**
- * Whether a new node should stop because some members were bootstrapped as another cluster: the remaining members are
- * not a majority, or do not outnumber that cluster. So at most one of the two clusters continues.
+ * Some members may have been bootstrapped as another cluster. Returns true if the remaining members are not a majority,
+ * or do not outnumber that cluster. A node with an empty log then stops, so that at most one cluster continues.
  */
 function isOutnumbered(peers: PeerSummaries, isQuorum: (includes: (id: NodeId) => boolean) => boolean): boolean {
   const otherClusterSizes = [...peers.values()].map((peer) => peer.otherClusterSize);

@@ -74,7 +74,7 @@ export class ReachabilityTracker {
     }));
   }
 
-  /** Returns since when this node has been greeting without a pause; the current time if it was just paused. */
+  /** Returns when the current unbroken series of greetings began, or now if this process was just paused. */
   #getUninterruptedSinceMs(): number {
     const nowMs = this.#clock.nowMs();
     return nowMs - this.#lastGreetedAtMs > PAUSE_THRESHOLD_MS ? nowMs : this.#uninterruptedSinceMs;

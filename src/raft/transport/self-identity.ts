@@ -15,8 +15,8 @@ interface SelfHelloOptions
 }
 
 /**
- * Caches this process's hello. Each changed hello makes the peers write to disk, so it is rebuilt only once a second,
- * or at once after a new term, a new address or a data loss.
+ * Caches this process's hello. Peers write each changed hello to disk, so the hello is rebuilt only once a second, or
+ * immediately after a new term, a new address or a data loss.
  */
 export class SelfHelloCache {
   readonly #options: SelfHelloOptions;
@@ -56,7 +56,7 @@ interface SelfAddressCheckerOptions {
   readonly greet: Greet;
   readonly clock: Clock;
   readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
-  /** Called if another process responds as this node. One of them runs on a copy of the data; this one must stop. */
+  /** Called if another process responds as this node. One of the two runs on copied data. This process must stop. */
   onDuplicateProcess(reason: string): void;
   onUnreachable(url: string): void;
 }

@@ -14,8 +14,8 @@ const KEEP_ALIVE_MS = 10_000;
 
 /**
  * Creates a `Dial` that connects to a node's HTTP server and switches to a raw stream. It uses CONNECT and not
- * `Upgrade`, because `node:http` would also pass the upgrade listener the ordinary requests of clients that offer an
- * upgrade to HTTP/2, and the request handler would never see them.
+ * `Upgrade`: some clients offer an upgrade to HTTP/2 in ordinary requests, and `node:http` would send those to the
+ * upgrade listener instead of the request handler.
  *
  * `onTlsFailure` is called if a TLS problem prevents the connection. `problem` is the reason, for use in a message.
  */

@@ -28,7 +28,7 @@ import type { Accept, Dial, Stream, Wire, WireMessage, WireReply } from './wire.
 /**
  * The kinds of frames (messages on a stream). A frame's `kind` byte is an index into this list.
  * - `hello`: the sender's identity and progress, which apply to the frames that follow.
- * - `greeting`, `leaderGreeting`: a request without content, from any node or from a leader.
+ * - `greeting`: a request that only asks the peer to admit the sender; `leaderGreeting`: the same from a leader.
  * - `answered`: a JSON response; `succeeded`: a binary AppendEntries success; `refused`: the sender is not admitted;
  *   `lost`: the receiver dropped the request.
  */
@@ -149,7 +149,7 @@ class PeerStream {
 
   send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
     // Open the connection with a greeting, because a peer accepts long frames only after it has accepted a first
-    // message. A bulk message implies that this node is the leader.
+    // message. No request has the id 0, so the reply is ignored. Only a leader sends bulk messages.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
     if (this.#nextRequestId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
     const id = this.#nextRequestId;
@@ -164,8 +164,8 @@ class PeerStream {
   }
 
   /**
-   * Closes the connection if its oldest request has timed out, because TCP could take minutes to recover from a long
-   * partition. Returns whether any requests are pending.
+   * Closes the connection if its oldest request has timed out: after a long partition, TCP could take minutes to
+   * resume on the old connection. Returns whether any requests are pending.
    */
   sweepPending(nowMs: number): boolean {
     for (const { deadlineMs } of this.#pending.values()) {
@@ -208,7 +208,7 @@ class PeerStream {
 }
 
 export interface StreamServerEvents {
-  /** Called when the first message is accepted, which shows that the other end is a peer. */
+  /** Called when `receive` first accepts a message, which proves that the other end is a peer. */
   onAdmitted(): void;
   /** Called if an unexpected exception closes the connection. */
   onError(error: unknown): void;

@@ -5,7 +5,7 @@ import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
 import type { AdmissionProblem } from './admission.ts';
 
-/** A hello (the sender's identity) with a Raft request. Without a request, it is called a greeting. */
+/** A hello (the sender's identity) with a Raft request. If `message` is null, the `WireMessage` is a greeting. */
 export interface WireMessage {
   readonly hello: Hello;
   readonly message: Request | null;
@@ -47,7 +47,7 @@ export interface Stream {
 
 export interface StreamEvents {
   onData(bytes: Uint8Array): void;
-  /** Called once, when the connection has closed or failed. Never from within a `Stream` method or `Dial`. */
+  /** Called once, when the connection closes or fails. Never called synchronously by a `Stream` method or `Dial`. */
   onClose(): void;
 }
 

@@ -55,17 +55,14 @@ export interface SingleConnectionLimit {
   /** The rate if each write takes `roundTripMs` (client to leader and back) plus `majorityMs`. */
   readonly writesPerSecond: number;
   readonly roundTripMs: number;
-  /**
-   * The time until the fastest majority of voters has an entry on disk. A follower's time includes the round trip from
-   * the leader.
-   */
+  /** The time until a majority of voters has an entry on disk, including the leader's round trips to followers. */
   readonly majorityMs: number;
 }
 
 const MICROSECONDS_PER_MS = 1_000;
 /** How long `measureSingleConnectionLimit` sends writes. */
 export const LIMIT_MEASUREMENT_MS = 3_000;
-const REPORT_TIMEOUT_MS = 1_000;
+const STATUS_TIMEOUT_MS = 1_000;
 
 /** The upper bounds of the histogram buckets: 1, 2 and 5 times each power of ten, from 0.1 ms to 50 s. */
 const BUCKET_BOUNDS_MS: readonly number[] = [-1, 0, 1, 2, 3, 4].flatMap((power) =>
@@ -142,7 +139,7 @@ export async function measureSingleConnectionLimit(
   if (writeResult === null) return null;
   const roundTripMs = await measureRoundTripMs(url, credentials);
   const nodeProbe = new NodeProbe(credentials);
-  const response = await nodeProbe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
+  const response = await nodeProbe.fetchReport(url, { timeoutMs: STATUS_TIMEOUT_MS });
   nodeProbe.close();
   if (response.type !== 'report') return null;
   const { status, stats } = response.report;

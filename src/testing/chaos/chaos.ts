@@ -23,7 +23,7 @@ import { type ChaosActions, chooseFault } from './faults.ts';
 import type { MachineWorkload } from './machine-workload.ts';
 
 export interface ChaosOptions {
-  /** Replaces the clients and checks of the key-value store. */
+  /** The clients and checks for a defined machine. If undefined, those of the key-value store run. */
   readonly machine: MachineWorkload | undefined;
   readonly cluster: Cluster;
   readonly durationMs: number;
@@ -70,7 +70,7 @@ export interface ChaosViolation {
 
 const CLIENT_COUNT = 8;
 
-/** The client number of the final read of all keys. The ordinary clients have the numbers below it. */
+/** The number, in the history, of the client that reads all keys at the end. Ordinary clients have lower numbers. */
 export const FINAL_CHECK_CLIENT = CLIENT_COUNT;
 
 /** Chosen so that some faults outlast a lock's lease and others do not. */

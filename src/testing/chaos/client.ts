@@ -49,7 +49,7 @@ export class ChaosClient {
   async run(signal: AbortSignal): Promise<void> {
     const { prng } = this.#options;
     while (!signal.aborted) {
-      // The client sends concurrent calls as a batch.
+      // Sometimes make concurrent calls, which `RaftClient` sends as one batch.
       const callCount = nextChance(prng, 0.2) ? CONCURRENT_CALLS : 1;
       await Promise.all(Array.from({ length: callCount }, () => this.#sendRandomRequest()));
       await sleep(nextInteger(prng, 1, 20), signal);

@@ -76,7 +76,6 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   return { description, inject: () => actions.setNetwork(faults), heal: () => actions.setNetwork(NO_LINK_FAULTS) };
 }
 
-/** Returns a description and a random network fault. */
 function chooseNetworkFault(
   { cluster: { nodes }, prng }: FaultContext,
   targets: readonly ClusterNode[],
@@ -133,7 +132,7 @@ async function setSuffrage(cluster: Cluster, node: ClusterNode, suffrage: 'voter
   await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 
-/** The cluster may reject a request, or may have no leader right now. */
+/** Failures are expected under faults: the cluster may reject a request, or have no leader. */
 async function ignoreFailure(work: Promise<unknown>): Promise<void> {
   await work.catch(() => {});
 }

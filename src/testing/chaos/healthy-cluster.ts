@@ -13,7 +13,7 @@ const VOTERS_MIN = 3;
 
 const TIMEOUT_MS = 5_000;
 
-/** Returns the cluster without its non-members. Throws `no-leader`, or `configuration` if it is unfit for chaos. */
+/** Returns `cluster` with only the nodes that are members. Throws `no-leader`, or `configuration` if it is unfit. */
 export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> {
   if (cluster.machine !== 'kv' && !isDefinedName(cluster.machine))
     throw new RaftError(

@@ -27,8 +27,8 @@ export class MachineWorkload {
   readonly sent: SentCommand[] = [];
   readonly sampler: CommandSampler;
   readonly #cluster: Cluster;
-  readonly #type: MachineType;
-  readonly #start: Snapshot;
+  readonly #machineType: MachineType;
+  readonly #initialSnapshot: Snapshot;
   readonly #entries: Entry[] = [];
   #highestAcknowledgedIndex = 0;
 
@@ -37,16 +37,16 @@ export class MachineWorkload {
     return new MachineWorkload(cluster, type, await fetchSnapshot(cluster, toTargetCluster(cluster).servers));
   }
 
-  private constructor(cluster: Cluster, type: MachineType, start: Snapshot) {
+  private constructor(cluster: Cluster, type: MachineType, snapshot: Snapshot) {
     const definition = requirePresent(type.definition, 'a defined machine');
     // Try the machine's samples and its `restore` now, so that a mistake in them is reported before the first fault.
     const trialSampler = new CommandSampler(definition);
     for (let i = 0; i < TRIAL_COMMAND_COUNT; i++) trialSampler.draw(Math.random);
-    type.create().restore?.(decodeSessionSnapshot(start.state).machineSnapshot, start.info.index);
+    type.create().restore?.(decodeSessionSnapshot(snapshot.state).machineSnapshot, snapshot.info.index);
     this.sampler = new CommandSampler(definition);
     this.#cluster = cluster;
-    this.#type = type;
-    this.#start = start;
+    this.#machineType = type;
+    this.#initialSnapshot = snapshot;
   }
 
   async runClient(options: ChaosClientOptions, signal: AbortSignal): Promise<void> {
@@ -81,10 +81,15 @@ export class MachineWorkload {
 
   async check(): Promise<CommandVerdict> {
     const { nodes, credentials } = this.#cluster;
-    const ends = new Map<string, Snapshot>();
-    for (const { name, url } of nodes) ends.set(name, await fetchSnapshot(this.#cluster, [url]));
-    await this.#readLog(Math.max(...Array.from(ends.values(), ({ info }) => info.index)));
-    const verdict = checkCommands(this.#type, { start: this.#start, entries: this.#entries, sent: this.sent, ends });
+    const finalSnapshots = new Map<string, Snapshot>();
+    for (const { name, url } of nodes) finalSnapshots.set(name, await fetchSnapshot(this.#cluster, [url]));
+    await this.#readLog(Math.max(...Array.from(finalSnapshots.values(), ({ info }) => info.index)));
+    const verdict = checkCommands(this.#machineType, {
+      start: this.#initialSnapshot,
+      entries: this.#entries,
+      sent: this.sent,
+      ends: finalSnapshots,
+    });
     const probe = new NodeProbe(credentials);
     let { problem } = verdict;
     for (const { name, url } of nodes) {
@@ -95,11 +100,11 @@ export class MachineWorkload {
     return { ...verdict, problem };
   }
 
-  /** Copies the next page of the cluster's log to `#entries`, and then more pages until it has `throughIndex`. */
+  /** Appends pages of the cluster's log to `#entries`: at least one, and more until they reach `throughIndex`. */
   async #readLog(throughIndex: number): Promise<void> {
     const target = toTargetCluster(this.#cluster);
     const source = new BackupSource(target, await fetchClusterView(target, 0));
-    const getLastIndex = () => this.#start.info.index + this.#entries.length;
+    const getLastIndex = () => this.#initialSnapshot.info.index + this.#entries.length;
     try {
       do for (const entry of (await source.readPage(getLastIndex() + 1)).entries) this.#entries.push(entry);
       while (getLastIndex() < throughIndex);

@@ -9,30 +9,30 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 export interface SentCommand {
   readonly client: number;
   readonly command: string;
-  /** The highest index acknowledged to any client before this command was sent. The command must come after it. */
+  /** The highest index acknowledged to any client before this command was sent. The command's index must be higher. */
   readonly after: number;
   /** Null if no response arrived. */
   readonly result: { readonly index: number; readonly response: string } | null;
 }
 
 export interface CommandEvidence {
-  /** The state before the first command, and the committed entries after it. */
+  /** The state before the first command. `entries` are the committed entries after this snapshot. */
   readonly start: Snapshot;
   readonly entries: readonly Entry[];
   readonly sent: readonly SentCommand[];
-  /** The last snapshot of each node, by its name. */
+  /** The final snapshot of each node, by node name. */
   readonly ends: ReadonlyMap<string, Snapshot>;
 }
 
 export interface CommandVerdict {
-  /** The acknowledged commands that the log does not apply at their index. */
+  /** The acknowledged commands that are not in the log at the index that their client was given. */
   readonly lost: readonly string[];
   /** Whether the log explains all results of the clients. */
   readonly isLinearizable: boolean;
   readonly problem: string | undefined;
 }
 
-/** Replays the log on a new machine, and compares it with what the clients were told and what the nodes have. */
+/** Replays the log on a new machine. Compares the result with the clients' responses and the nodes' snapshots. */
 export function checkCommands(type: MachineType, evidence: CommandEvidence): CommandVerdict {
   const { applied, differingNodes } = replayCommands(type, evidence);
   const lost: string[] = [];
@@ -44,7 +44,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
     if (result === null) unansweredCounts.set(command, (unansweredCounts.get(command) ?? 0) + 1);
     else if (replayed?.command !== command) lost.push(`${command} at index ${result.index}`);
     else {
-      // An entry explains only one acknowledgement.
+      // Remove the entry, so that a second acknowledgement of the same index counts as lost.
       applied.delete(result.index);
       sessions.add(replayed.session);
       if (replayed.response !== result.response)

@@ -10,7 +10,7 @@ const DRAWS_MAX = 1_000;
 /** How many commands to draw before a test, so that a faulty input generator (`samples`) fails at once. */
 export const TRIAL_COMMAND_COUNT = 200;
 
-/** The inputs for a command that has no generator. They are few, so that commands often use the same ids and names. */
+/** The inputs for a command without a generator. The list is short, so that commands often share ids and names. */
 const DEFAULT_INPUTS = [undefined, null, true, -1, 0, 1, 2, 3, 1.5, '', 'a', 'b', [], [1, 'a'], {}, { id: 1 }];
 
 /** By command name: how often it returned, how often it threw, and how many inputs its schema refused. */

@@ -57,7 +57,7 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
   return buildPrefix(low);
 }
 
-/** Removes each unanswered write that no operation depends on, and each failed `cas`, which rules out one value. */
+/** Removes unanswered writes that no operation needs, and failed `cas` calls, which only show what a value was not. */
 function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
   const unanswered = operations.filter(({ outcome }) => outcome.type === 'unknown');

@@ -33,7 +33,7 @@ export interface LockReport {
   readonly abandoned: number;
   /** The number of transactions that were applied. */
   readonly transactions: number;
-  /** The number of deliberate probes with a former holder's fencing token that were rejected. */
+  /** How often the cluster rejected a transaction that deliberately used a former holder's fencing token. */
   readonly fenced: number;
 }
 
@@ -46,8 +46,8 @@ const ABANDON_PROBABILITY = 0.05;
 const LONG_HOLD_PROBABILITY = 0.05;
 
 /**
- * Runs clients that compete for one lock, on a real or simulated cluster. The holder, and one client that takes no
- * lock, update a pair of keys in transactions. The history records a pair as one key, and a transaction as a `cas`.
+ * Runs clients that compete for one lock, on a real or simulated cluster. The holder updates a pair of keys in a
+ * transaction, as does one extra client without the lock. `history` records the pair as one key, the update as a `cas`.
  */
 export class LockWorkload {
   readonly #options: LockWorkloadOptions;

@@ -26,7 +26,7 @@ import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
 import { SimStreams } from './world/streams.ts';
 
-/** A node's `generation` identifies its process. A copy of a node counts from here, to differ from the original. */
+/** `generation` numbers a node's processes. A copy of a node starts this high, to differ from the original's. */
 const COPY_FIRST_GENERATION = 1_000_000;
 
 export interface SimClusterOptions {
@@ -147,7 +147,7 @@ export class SimCluster {
     server.start().catch((error: unknown) => {
       if (node.generation !== generation) return;
       const failure = toRaftError(error);
-      // A release that rejects the data as unsupported must not modify it.
+      // After a downgrade, the older release may refuse to start, but must then leave the files unchanged.
       const changedPath =
         failure.code === 'unsupported' ? findChangedFile(filesBeforeDowngrade, node.disk.copyFiles()) : undefined;
       node.failure =
@@ -426,10 +426,10 @@ function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
 }
 
 /**
- * Inspects the hellos (the header of each message) between a process and the network, and tells the taps when a peer
- * reports that this process lost data. A peer reports that in a refusal, or in the `comparison` of its own hello. With
- * `hasOldRules`, the process imitates release 0.2.0: it ignores such a `comparison`, and neither sends nor reads the
- * newer fields that reveal a data loss (`atStart`, `isOutdated`).
+ * Inspects the hellos (message headers) that a process sends and receives. Notifies the taps when a peer reports that
+ * this process lost data, either in a refusal or in the `comparison` field of a hello. With `hasOldRules`, the process
+ * imitates release 0.2.0: it ignores such a `comparison`, and neither sends nor reads the newer fields that reveal a
+ * data loss (`atStart`, `isOutdated`).
  */
 class HelloFilter {
   readonly #runId: string;

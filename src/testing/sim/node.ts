@@ -14,7 +14,7 @@ export interface AppliedCommand {
   readonly response: Uint8Array;
   /** The hash of the state after the command, if the state machine can provide one. */
   readonly stateHash?: number | undefined;
-  /** The full state after the command, if the run captures it. */
+  /** The full state after the command, if the simulation captures states. */
   readonly state?: Uint8Array | undefined;
   /** The index of the snapshot from which the state machine was last restored. */
   readonly restoredAt?: number | undefined;
@@ -25,7 +25,7 @@ export interface AppliedCommand {
 /** One node of a simulated cluster: its disk, its current process, and the faults that affect it. */
 export interface SimNode {
   readonly id: NodeId;
-  /** The version of the program for the next start, given as the highest feature level that it supports. */
+  /** The program version that the node runs at its next start, as the highest feature level of that version. */
   release: number;
   /** The newest `release` that has ever run on this node. */
   highestReleaseStarted: number;

@@ -18,7 +18,7 @@ export interface SimulationReport {
   readonly answered: number;
   /** How often each command succeeded, threw or was refused. Set only for a machine from `defineMachine`. */
   readonly commands?: CommandCounts | undefined;
-  /** Whether no node was eligible to lead, for a documented reason that needs `raft recover`. Not a violation. */
+  /** Whether possible data loss left no node eligible to lead until `raft recover` runs. This is not a violation. */
   readonly needsRecovery: boolean;
   /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */
   readonly disaster: DisasterOutcome | null;

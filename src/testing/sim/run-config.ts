@@ -26,7 +26,7 @@ export interface SimRunConfig {
   readonly hasUpgrades: boolean;
 }
 
-/** Derives all settings except the faults from the seed. With fixed settings, all seeds would miss the same cases. */
+/** The seed varies all settings, or all runs would miss the same cases. The faults are chosen elsewhere. */
 export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
   const electionTimeoutMs = pickRandom(prng, [150, 250, 250, 400, 600]);
@@ -71,7 +71,7 @@ export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig
   };
 }
 
-/** The production limits are reached only under a load that is too slow to simulate. */
+/** Lowers some limits, because simulating enough load to reach the production limits would take too long. */
 function chooseSmallLimits(prng: Prng): Partial<CoreLimits> {
   return {
     ...(nextChance(prng, 0.5) ? { appendEntriesMax: pickRandom(prng, [1, 2, 8]) } : {}),

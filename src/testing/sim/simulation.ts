@@ -47,9 +47,9 @@ export interface SimulationOptions {
   readonly loadMachine?: (() => Promise<UserMachineModule>) | undefined;
   /** How long faults are injected, in simulated time. */
   readonly durationMs: number;
-  /** The numbers of the planned faults to inject; all by default. */
+  /** Injects only the faults with these numbers in the seed's plan, counted from 1. Default: all. */
   readonly faults?: readonly number[];
-  /** Forces a test of `raft recover` on a subset of the disks, even if the seed would not have one. */
+  /** Forces a disaster: all nodes stop, and `raft recover` is tested on the disks that survive. */
   readonly hasDisaster?: true;
   /** Observes the cluster every `SIM_POLL_INTERVAL_MS`. It must not modify anything. */
   readonly watch?: (view: SimView) => void;
@@ -65,10 +65,10 @@ export interface SimView {
   readonly faults: readonly { readonly atMs: number; readonly description: string }[];
 }
 
-/** The faults that keep the nodes outside the minimal majority out of service. */
+/** While the minimal majority is tested, each other node gets one of these faults. `one-way` is twice as likely. */
 const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
 
-/** The probability that a seed tests a disaster: all nodes stop, and only some disks survive. */
+/** The probabilities that a seed tests a disaster (see `hasDisaster`), and that a disk survives it. */
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
 
@@ -122,7 +122,7 @@ class Simulation implements LivenessContext {
     const config = generateRunConfig(seed, options.nodes);
     this.#options = options;
     this.#config = config;
-    this.#checks = new SafetyChecks(this.#failSafety, machine === undefined);
+    this.#checks = new SafetyChecks(this.#failSafety, /* isKvStore */ machine === undefined);
     const cluster: SimCluster = new SimCluster({
       ...config.cluster,
       // A user's state machine is checked by comparing nodes, so use several members and frequent snapshots.
@@ -268,7 +268,7 @@ class Simulation implements LivenessContext {
     return plan;
   }
 
-  /** Injects a fault that is due: at once or, if it has a `moment`, when a node reaches that moment. */
+  /** Injects a fault that is due: at once, or when a node next reaches the fault's `moment`, such as a vote. */
   #scheduleFault(fault: PlannedFault): void {
     const { number, kind, moment, targetRandom } = fault;
     const tryInject = (node: SimNode | undefined): void => {
@@ -282,7 +282,7 @@ class Simulation implements LivenessContext {
     };
     const { activeNodes } = this.operator;
     if (moment === undefined) return tryInject(activeNodes[targetRandom % activeNodes.length]);
-    // A write consists of several disk operations, and the fault may fall between any two.
+    // Delay half of these faults, so that they can fall between any two disk operations of a write.
     const delayMs = targetRandom % 2 === 0 ? 0 : (targetRandom >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
     this.#momentDetector.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
   }
@@ -300,8 +300,8 @@ class Simulation implements LivenessContext {
   }
 
   /**
-   * Fails if a node reports that a peer's state hash differs from its own. Nodes hash a defined machine (the only kind
-   * with a `sampler`) in several steps, so this catches a node that applies a command between two steps.
+   * Fails if a node reports that a peer's state hash differs from its own. Only for a defined machine (it has a
+   * `sampler`): nodes hash its state in several steps, and the hash is wrong if they apply a command in between.
    */
   #checkReportedDifferences(): void {
     if (this.#options.machine?.sampler === undefined) return;
@@ -312,7 +312,7 @@ class Simulation implements LivenessContext {
     }
   }
 
-  /** Call it while the last faults are still active, when the logs differ most. */
+  /** Copies some disks for `#checkDisaster`. Call it before the faults are healed, when the logs differ most. */
   #maybeCaptureDisaster(): void {
     const prng = this.#derivePrng('disaster');
     if (!nextChance(prng, DISASTER_PROBABILITY) && this.#options.hasDisaster !== true) return;
@@ -330,7 +330,7 @@ class Simulation implements LivenessContext {
     });
   }
 
-  /** Checks that a bare majority accepts a write. Healing all nodes at once could hide a need for more. */
+  /** Checks that a bare majority accepts a write. Healing all nodes at once would hide a bug that needs more nodes. */
   async #checkMinimalMajority(): Promise<void> {
     if (this.#violation !== undefined) return;
     const prng = this.#derivePrng('majority');
@@ -369,7 +369,7 @@ class Simulation implements LivenessContext {
     const isRecovered = () => isFullyRecovered(this, lastApplied + 1);
     if (this.#config.cluster.coreLimits?.appendEntriesMax !== undefined) {
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isRecovered);
-      // With so few entries per request, clients can write faster than a follower catches up, so stop the writes.
+      // This seed limits the entries per AppendEntries, so clients can outpace a lagging follower. Stop the clients.
       if (this.#checks.lastApplied > lastApplied) this.cluster.avoidedNodes = this.cluster.nodes;
     }
     await this.#requireProgress('recovery', 'the cluster is whole again', isRecovered);
@@ -474,7 +474,7 @@ class Simulation implements LivenessContext {
 class SimWatcher {
   readonly #options: SimWatcherOptions;
   readonly #prefix: string;
-  /** Undefined if the next watch starts at the current index. */
+  /** The index through which changes were received. Undefined after `compacted`: the next watch starts at the end. */
   #seenThroughIndex: number | undefined = 0;
 
   constructor(options: SimWatcherOptions) {
@@ -487,7 +487,7 @@ class SimWatcher {
     while (!stopSignal.aborted) {
       await this.#watchRandomNode(stopSignal).catch((error: unknown) => {
         if (toRaftError(error).code === 'compacted') this.#seenThroughIndex = undefined;
-        // Rethrows an error that no injected fault explains.
+        // Called only because it rethrows an error that no injected fault explains.
         else classifyFailure(error);
       });
       await cluster.clock.sleep(nextInteger(prng, 1, 200));

@@ -45,7 +45,7 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
         const redeliver = () => handleRequest(from, message, () => {}, isReachable);
         const responseHooks = getTaps().map((tap) => tap.onRequestReceived?.(message, redeliver));
         const respond = (response: Response): void => {
-          // The hooks ignore a response from a process that has died since the request.
+          // Skip the hooks if this process has died since the request, which leaves it without taps.
           if (getTaps().length > 0) for (const onResponse of responseHooks) onResponse?.(response);
           reply(response);
         };

@@ -7,7 +7,7 @@ import type { CommandSampler } from '../check/command-sampler.ts';
 /** The maximum clock skew of a process. Real processes never start in the same millisecond or agree on the time. */
 const SKEW_MS_MAX = 1_000;
 
-/** Captured states must be small, because a run keeps one for each command. */
+/** The limit for `captureState`. It is small because a simulation keeps one snapshot for each command. */
 const STATE_BYTES_MAX = 64 * 1_024;
 
 /** The exports that the module given to `raft simulate --machine` must have. */
@@ -16,7 +16,7 @@ export interface UserMachineModule {
   createMachine(): StateMachine | StateMachine['apply'];
   /** Returns a random command for the state machine. `random` returns numbers in [0, 1). */
   command(random: () => number): Uint8Array | string;
-  /** Set if the module exports a defined machine instead of the two functions. `command` then draws from it. */
+  /** Set if the module exports a defined machine instead of the two functions. It then generates the commands. */
   readonly sampler?: CommandSampler;
 }
 
@@ -26,7 +26,7 @@ export function generateUserCommand(userModule: UserMachineModule, prng: Prng): 
 
 /**
  * Creates the user's state machine for one process. In its code, `Date` reads the node's simulated clock and
- * `Math.random` is seeded. Both differ between nodes, as in production, yet a seed always fails in the same way.
+ * `Math.random` is seeded. Both differ between nodes, as in production, yet each seed is reproducible.
  */
 export function createUserMachine(userModule: UserMachineModule, clock: Clock, seed: string): StateMachine {
   const prng = createPrng(seed);
@@ -43,7 +43,7 @@ export function createUserMachine(userModule: UserMachineModule, clock: Clock, s
   return machine;
 }
 
-/** Returns a snapshot, to show how nodes differ; undefined if it is too large, unsupported, or `hash` is defined. */
+/** Returns a snapshot for divergence reports, unless it is too big or the machine has `hash` or lacks `snapshot`. */
 export function captureState(machine: StateMachine): Uint8Array | undefined {
   const snapshot = machine.hash === undefined ? machine.snapshot?.() : undefined;
   if (snapshot === undefined) return undefined;

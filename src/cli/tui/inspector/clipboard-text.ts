@@ -26,7 +26,7 @@ export async function readClipboardText(
   const entry = decodeRowEntry({ ...(await readRowBytes(row)), row });
   if (entry === undefined) return undefined;
   const payload = decodeEntryPayload(new SecretMasker(areSecretsMasked).maskEntry(entry, row.segment));
-  // An entry of etcd, Consul, Nomad or Vault can write several keys. Copy the value of the selected one.
+  // An entry of etcd, Consul, Nomad or Vault can write several keys. `storeKeyPosition` selects one of them.
   if (payload.kind === 'foreign') {
     const operations = listKeyOperations(payload);
     const key = operations[storeKeyPosition % operations.length]?.key;
@@ -45,7 +45,7 @@ export async function readClipboardText(
     : { label: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
 }
 
-/** Describes what was copied, and the setting that the terminal needs for OSC 52, which sets the clipboard. */
+/** Describes what was copied. Copying uses the escape sequence OSC 52, so the text also names the required setting. */
 export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
   const length = formatCountWithNoun(copied.text.length, 'character');

@@ -30,7 +30,7 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
     case 'configuration':
       return renderConfiguration(payload.configuration);
     case 'session': {
-      // `place` is the command's position in its client session, by which retries are deduplicated.
+      // `place` holds the command's session id and sequence number, which identify a retry.
       const { place } = payload;
       const { session, sequence, acknowledgedBelow } = place;
       const openedAtText = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
@@ -122,7 +122,7 @@ function renderTime(payload: AnyPayload): readonly Line[] {
   return timeMs === undefined ? [] : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
 }
 
-/** Formats a member. Its incarnation is the random id of its data directory. */
+/** A member's incarnation is the random id of its data directory. */
 function formatMember({ id, url, incarnation }: Member): string {
   return [id, url ?? 'in the same process', ...(incarnation === null ? [] : [`incarnation ${incarnation}`])].join('  ');
 }

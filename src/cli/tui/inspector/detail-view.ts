@@ -20,7 +20,6 @@ import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
   readonly title: string;
-  /** The visible lines. */
   readonly lines: readonly Line[];
   /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;

@@ -2,7 +2,7 @@ import { type MatchRange, TimeLimitedPattern } from '../../../inspect/browse/pat
 import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 
-/** Time limit for finding the matches in one redraw. The search itself reports a pattern that is too slow. */
+/** Time limit for finding the matches in one redraw. A timeout is silent: the search reports slow patterns. */
 const HIGHLIGHT_TIMEOUT_MS = 100;
 
 /** The most recent pattern, cached because compiling one takes as long as redrawing the screen. */

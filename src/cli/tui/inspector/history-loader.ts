@@ -21,7 +21,7 @@ export interface KeyOperation {
 }
 
 export interface EntryEffect {
-  /** The key and the operation; undefined if the entry changes no key. */
+  /** Undefined if the entry changes no key. */
   readonly operation: KeyOperation | undefined;
   /** The position of the selected key among the keys that the entry writes, counted from 1. */
   readonly keyPosition: number;
@@ -86,7 +86,7 @@ export class EntryEffectLoader {
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#decodePayload(bytes);
     const operations = payload === undefined ? [] : listKeyOperations(payload);
-    // `storeKeyPosition` counts presses of `o`, which cycles through the keys that the entry writes.
+    // The user presses `o` to cycle through the keys that the entry writes. `storeKeyPosition` counts the presses.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
     return {

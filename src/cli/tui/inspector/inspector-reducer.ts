@@ -225,7 +225,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
     case 'enter':
       return scrollToCursor({ ...state, pane: getNextPane(state), detailTop: 0 }, log);
     case 'escape': {
-      // Esc cancels the filter's scan if it is still running. The filter itself stays.
+      // Esc stops the filter's scan if it is still running (`scannedFraction` is set). The filter itself stays.
       const filter = state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined };
       return { ...state, search: undefined, pendingJump: undefined, filter };
     }
@@ -260,7 +260,6 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
     case 'h':
     case '?':
       return { ...state, helpTop: 0 };
-    // Follows a growing log, like `tail -f`.
     case 'F':
     case 'f':
       return state.isFollowing
@@ -272,7 +271,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
   }
 }
 
-/** Shows or hides the key-value state in the lower pane. A pane that was opened for the state closes with it. */
+/** Shows or hides the key-value view. If showing the view opened the lower pane, hiding the view closes that pane. */
 function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
   const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;
@@ -332,7 +331,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   return jumpRememberingOrigin(withoutPendingKeys, Math.floor((log.rowCount * percent) / 100), log);
 }
 
-/** Marks the selected row. `m` sets the unnamed mark (`name` is empty); a following letter makes it a named one. */
+/** Marks the selected row. `m` sets the unnamed mark (`name` is empty), and a letter after `m` names that mark. */
 function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };

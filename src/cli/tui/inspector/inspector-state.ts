@@ -20,7 +20,7 @@ export interface Prompt {
   readonly historyPosition?: { readonly steps: number; readonly text: string } | undefined;
 }
 
-/** A search in progress. Results with another `id` belong to an earlier search and are ignored. */
+/** A search that has scanned up to `reachedRow`. Results with another `id` are stale and are ignored. */
 export type RunningSearch = (SearchRequest | TimeSearch) & { readonly id: number; readonly reachedRow: number };
 
 /** A search for the first entry at or after `time`, which is the unparsed text that the user typed. */
@@ -91,9 +91,9 @@ export interface InspectorState {
   readonly pendingKeys: string;
   /** The row that was selected before the last jump, as a row number of the unfiltered log. */
   readonly rowBeforeJump: number | undefined;
-  /** If the selected entry writes several keys, the position of the selected key. It wraps around at their count. */
+  /** Selects one of the keys that the selected entry writes, modulo the number of those keys. */
   readonly storeKeyPosition: number;
-  /** A jump that waits for indexing (to a log index or the end), or for a key's history (`KeyChangeJump`). */
+  /** A jump to a log index or the end that waits for indexing, or a `KeyChangeJump` that waits for a key's history. */
   readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
   /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
   readonly copyRequestCount: number;

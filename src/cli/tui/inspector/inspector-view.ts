@@ -61,7 +61,7 @@ export function renderInspectorScreen(state: InspectorState, data: InspectorData
   return fitLines(lines, lineCount, size.columns);
 }
 
-/** Measures the screen, so that the reducer knows the scroll limits and the current detail format. */
+/** Measures the screen for `reduceInspector`, which needs the scroll limits and the format of the lower pane. */
 export function measureScreen(state: InspectorState, data: InspectorData): ScreenMetrics {
   const { lineCount: detailLineCount, format } = renderLowerPane(state, data);
   const entries = data.rowContents.filter((content) => content.type === 'entry');
@@ -77,7 +77,7 @@ export function buildInspectorHelp(size: TerminalSize): Page {
   return buildHelpPage(INSPECTOR_KEY_HELP, [line('map: █ selected, ! damage, ░▒ terms', 'dim')], size);
 }
 
-/** If no entry matches, explains why below the last row, as far as there is room. */
+/** If the filters match no entry, adds as much of an explanation as fits below the last row. */
 function addNoMatchNote(rows: readonly Line[], state: InspectorState, data: InspectorData): readonly Line[] {
   const columns = state.size.columns - NOTE_INDENT.length - MINIMAP_COLUMNS;
   const notes = renderNoMatchNote(state, data, columns);
@@ -96,7 +96,7 @@ function renderTitle(state: InspectorState, { log, name, selectionLabel }: Inspe
   return justifyLine([span(name, 'bold'), ...filterLabels], counts, state.size.columns);
 }
 
-/** Lists the active filters: those from command-line flags, and the one typed after `&`. */
+/** Lists the active filters: those from command-line flags, and the pattern typed at the `&` prompt. */
 function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionLabel | undefined): readonly string[] {
   return [selectionLabel?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (label) => label !== undefined,
@@ -152,7 +152,6 @@ function formatEntryCount(
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
 
-/** Returns no lines if an entry matches or there is no filter. */
 function renderNoMatchNote(
   state: InspectorState,
   { log, selectionLabel }: InspectorData,

@@ -131,7 +131,7 @@ export function renderEntryList(
   const markedRows = new Set(state.marks.values());
   const lines = visibleRows.map(({ number, row, content }, position): Line => {
     const isSelected = number === state.cursor;
-    // `>` shows the selected row even without colour.
+    // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
     const marker = span(
       isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ',
       isSelected ? 'bold' : 'plain',
@@ -165,7 +165,6 @@ export function formatCountWithNoun(count: number, singular: string, plural?: st
   return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
 }
 
-/** Returns the row with this number, or undefined if the number is out of range. */
 export function findRow(log: RowLookup, rowNumber: number): IndexedRow | undefined {
   return rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
 }

@@ -13,7 +13,7 @@ import type { InspectorData } from './screen-content.ts';
 export interface LowerPane {
   readonly heading: Line;
   readonly lines: readonly Line[];
-  /** The total number of lines, including those out of view. Of two panes side by side, the longer one counts. */
+  /** The total number of lines, including those out of view. With two panes, this is the larger count. */
   readonly lineCount: number;
   readonly format: DetailFormat;
 }
@@ -51,7 +51,7 @@ function formatHeading(title: string, columns: number): string {
 
 type KvPane = Omit<DetailPane, 'format'>;
 
-/** If not all keys fit, the number of keys shown above the changed one. */
+/** How many keys are shown above the changed key when the list is too long for the pane. */
 const CONTEXT_KEY_COUNT = 2;
 
 const CHANGE_LINES_MAX = 3;

@@ -40,7 +40,7 @@ export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState
   return { ...atLastRow, pendingJump: 'end' };
 }
 
-/** Jumps to a row, and remembers the current one, to which the key sequence `''` returns. */
+/** Jumps to a row, and remembers the current row, so that the user can return to it by pressing `'` twice. */
 export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowLookup): InspectorState {
   return moveCursor({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
 }

@@ -8,7 +8,7 @@ const PROGRESS_INTERVAL_MS = 50;
 
 export interface RowFilterOptions {
   readonly dispatch: (event: InspectorEvent) => void;
-  /** Whether new matches must be held back. Adding them shifts row numbers, which a running search relies on. */
+  /** Whether new matches must be held back, because a running search needs the row numbers to stay the same. */
   readonly isPaused: () => boolean;
   readonly onError: (error: unknown) => void;
 }

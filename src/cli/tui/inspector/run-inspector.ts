@@ -40,7 +40,7 @@ export interface InspectRequest extends IndexerOptions {
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
-  /** A description of the command-line flags that select entries, shown in the title. */
+  /** The command-line flags that select entries, as shown in the title. */
   readonly selectionLabel?: SelectionLabel;
 }
 
@@ -204,6 +204,7 @@ class Inspector {
     // Drawing after exit would start background reads that nobody sees, and they would keep the process alive.
     if (this.#abortController.signal.aborted) return;
     const data = this.#collectData();
+    // A jump to a key's next or previous change may have been waiting for the key's history to load.
     const indexOrMessage = findChangeJumpTarget(this.#state, data.entryEffect);
     if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
     const screenMetrics = measureScreen(this.#state, data);

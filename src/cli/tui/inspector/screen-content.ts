@@ -25,7 +25,7 @@ export async function readScreenContent(state: InspectorState, log: RowLookup): 
   const { listRows, detailRows } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.listTop));
   const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
-  // A jump to a key's change needs the selected entry, to know the key, even if the detail pane is hidden.
+  // A jump to a key's next or previous change reads the key from the selected entry, even without a detail pane.
   const needsBytes = detailRows > 0 || hasPendingKeyChangeJump(state);
   const selectedRow = needsBytes ? findRow(log, state.cursor) : undefined;
   return {

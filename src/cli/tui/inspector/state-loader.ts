@@ -8,14 +8,14 @@ import { findRow } from './list-view.ts';
 /** Provides the key-value state after the selected entry. Replays the log only once the user opens that view. */
 export class KvStateLoader {
   readonly #location: LogLocation;
-  readonly #log: RowLookup;
+  readonly #rows: RowLookup;
   readonly #options: TimelineOptions;
   /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
 
-  constructor(location: LogLocation, log: RowLookup, options: TimelineOptions) {
+  constructor(location: LogLocation, rows: RowLookup, options: TimelineOptions) {
     this.#location = location;
-    this.#log = log;
+    this.#rows = rows;
     this.#options = options;
   }
 
@@ -23,7 +23,7 @@ export class KvStateLoader {
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
     const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (kvColumns === 0 || detailRows === 0) return undefined;
-    const row = findRow(this.#log, inspectorState.cursor);
+    const row = findRow(this.#rows, inspectorState.cursor);
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
@@ -36,10 +36,10 @@ export class KvStateLoader {
     return this.#timeline.requestState(row);
   }
 
-  /** Returns a message if damage precedes `row`: entries may be missing, so the state is unknown. */
-  #describeEarlierDamage(row: number): string | undefined {
-    const damageRow = this.#log.findPreviousDamage(row);
-    const damage = damageRow === undefined ? undefined : this.#log.getRow(damageRow);
+  /** Returns a message if damage precedes the row: entries may be missing, so the state is unknown. */
+  #describeEarlierDamage(rowNumber: number): string | undefined {
+    const damageRowNumber = this.#rows.findPreviousDamage(rowNumber);
+    const damage = damageRowNumber === undefined ? undefined : this.#rows.getRow(damageRowNumber);
     // Zeros at the end of a segment do not hide any entry.
     if (damage?.type !== 'damage' || damage.kind === 'zero-tail') return undefined;
     const where = `offset ${damage.offset} of ${damage.segment.name}`;

@@ -28,7 +28,7 @@ export class Canvas {
     this.#inkRenderer = undefined;
     // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
-    // Execution continues here after SIGCONT, or at once if no shell with job control let the process stop.
+    // Execution continues here after SIGCONT. Without a job-control shell, the signal does not stop the process.
     this.#screen.enter();
   }
 

@@ -33,7 +33,7 @@ function ScreenLines({ source }: { readonly source: LineSource }): ReactNode {
   return createElement(Box, { flexDirection: 'column' }, ...lines.map(renderLine));
 }
 
-/** Renders one line. An empty line becomes a space, because Ink gives empty text no height. */
+/** An empty line becomes a space, because Ink gives empty text no height. */
 function renderLine(text: string): ReactNode {
   return createElement(Text, { wrap: 'truncate' }, text === '' ? ' ' : text);
 }

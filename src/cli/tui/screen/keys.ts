@@ -21,7 +21,7 @@ type KeyName =
   | 'escape'
   | 'backspace'
   | 'delete'
-  /** A Ctrl key that only has a meaning in the prompt. */
+  /** A line-editing key, such as Ctrl-A or Ctrl-W, that only a text prompt handles. */
   | 'edit'
   /** `ScreenSession` handles `redraw` and `suspend` itself, so they never reach a view. */
   | 'redraw'

@@ -39,7 +39,6 @@ export interface TerminalSize {
 
 const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
 
-/** What a view shows on a terminal that is too small. */
 export const TOO_SMALL_LINE = line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`);
 
 export function isTooSmall({ columns, rows }: TerminalSize): boolean {
@@ -56,7 +55,6 @@ export function line(text: string, style: Style = 'plain'): Line {
 
 export const EMPTY_LINE: Line = line('');
 
-/** Wraps text to `columns`, as lines of one style. */
 export function wrapToLines(text: string, columns: number, style: Style = 'plain'): readonly Line[] {
   return wrapParagraph(text, columns).map((piece) => line(piece, style));
 }

@@ -7,7 +7,7 @@ const ESCAPE = '\u001b';
 /** Matches one key. A terminal sends an escape sequence in one piece, so a lone ESC is the Esc key. */
 const KEY_PATTERN = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
 
-/** Matches an escape sequence after ESC. Captures its first number and last character, not modifiers like Shift. */
+/** Matches the part of a sequence after ESC. Captures its first number and last character, and skips modifiers. */
 const SEQUENCE_PATTERN = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
 
 /** Key names by the final character of the sequence, or by its number if that character is `~`. */

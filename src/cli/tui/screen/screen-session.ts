@@ -7,6 +7,7 @@ export interface ScreenHandlers {
   /** Starts the view's background work. If it rejects, the session fails. */
   readonly onStart: () => Promise<void>;
   readonly onKey: (key: Key) => void;
+  /** Must redraw the entire screen. Also called after a suspend, and for the redraw key. */
   readonly onResize: () => void;
 }
 
@@ -35,7 +36,6 @@ export class ScreenSession<Result> {
     const onInput = (bytes: Buffer) => {
       for (const key of parseKeys(decoder.write(bytes))) {
         if (key.type === 'suspend') this.canvas.suspend();
-        // `onResize` also serves to redraw the entire screen.
         if (key.type === 'suspend' || key.type === 'redraw') onResize();
         else onKey(key);
       }
@@ -44,7 +44,7 @@ export class ScreenSession<Result> {
       this.canvas.resume();
       onResize();
     };
-    // Treat a closed terminal as Ctrl-C: the user can no longer quit, and a parent may have set SIGHUP to ignored.
+    // Treat a closed terminal as Ctrl-C: the user can no longer quit, and this process may be ignoring SIGHUP.
     const onTerminalClosed = () => onKey({ type: 'interrupt' });
     // Catch errors so that they are reported after the terminal is restored. The full screen would hide them.
     process.on('uncaughtException', this.fail).on('unhandledRejection', this.fail);

@@ -5,7 +5,6 @@ import { eastAsianWidth } from 'get-east-asian-width';
 /** Matches text whose characters are all one column wide: the common case, and a fast path. */
 const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u259f…]*$/;
 
-/** Combining characters take no column. */
 const COMBINING_MARK = /^\p{M}$/u;
 
 export function measureText(text: string): number {
@@ -65,6 +64,7 @@ export function wrapShellCommand(text: string, columns: number): readonly string
   // A word includes its leading spaces, and is not split inside single quotes or at an escaped space.
   for (const word of command.match(/ *(?:\\.|'[^']*'|[^ ])+/g) ?? []) {
     const extendedLine = `${lines.at(-1) ?? ''}${word}`;
+    // Leave two columns for the space and the backslash.
     if (lines.length > 0 && measureText(extendedLine) <= columns - 2) lines[lines.length - 1] = extendedLine;
     else lines.push(word);
   }

@@ -1,5 +1,4 @@
-// Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events. The
-// input is an overview: the status of all nodes at one point in time.
+// Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
@@ -75,7 +74,7 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
 
-/** Renders the problems and their suggestions, or only the first if all would fill over a quarter of the screen. */
+/** Renders the problems with their suggestions. If they exceed a quarter of the screen, renders only the first. */
 export function renderProblemSummary(
   { problems }: ClusterOverview,
   { columns, rows, isShortScreen }: HeaderLayout,

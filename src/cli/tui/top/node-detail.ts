@@ -45,7 +45,7 @@ export function renderNodeDetail(
 /** How many lines of process output to show for a node that is down. The last ones usually explain why it exited. */
 const OUTPUT_LINES_MAX = 5;
 
-/** Renders since when a node has been unresponsive, and why. */
+/** Renders when a node stopped responding, and why. */
 function renderOutage(
   node: NodeOverview,
   overview: ClusterOverview,

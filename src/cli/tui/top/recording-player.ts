@@ -36,7 +36,7 @@ class RecordingPlayer {
   readonly #eventTimesMs: readonly number[];
   readonly #screen = new ScreenSession<TopExit>();
   #state: TopState = createTopState(getTerminalSize(), { canChangeCluster: false });
-  /** The position in `#overviews` of the one on the screen. */
+  /** The position in `#overviews` of the displayed overview. */
   #position = 0;
   #speedIndex = 0;
   #isPlaying = true;
@@ -60,7 +60,7 @@ class RecordingPlayer {
         },
         onKey: (key) => this.#handleKey(key),
         onResize: () => {
-          this.#reduce({ type: 'resized', size: getTerminalSize() });
+          this.#applyEvent({ type: 'resized', size: getTerminalSize() });
           this.#screen.canvas.clearAndRedraw(this.#renderScreen());
         },
       });
@@ -90,13 +90,13 @@ class RecordingPlayer {
   }
 
   #handleKey(key: Key): void {
-    if (this.#state.isTypingFilter || !this.#handlePlaybackKey(getKeyName(key))) this.#reduce({ type: 'key', key });
+    if (this.#state.isTypingFilter || !this.#handlePlaybackKey(getKeyName(key))) this.#applyEvent({ type: 'key', key });
     const { exitReason } = this.#state;
     if (exitReason !== undefined) return this.#screen.finish(exitReason === 'interrupted' ? exitReason : 'quit');
     this.#playFrom(this.#position);
   }
 
-  /** Handles a playback key. Returns false if `key` is not one. */
+  /** Returns false if `key` is not a playback key. */
   #handlePlaybackKey(key: string): boolean {
     const nextEventAtMs = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
     const previousEventAtMs = this.#eventTimesMs.findLast((atMs) => this.#findPosition(atMs) < this.#position);
@@ -139,7 +139,7 @@ class RecordingPlayer {
     return position < 0 ? this.#overviews.length - 1 : position;
   }
 
-  #reduce(event: TopEvent): void {
+  #applyEvent(event: TopEvent): void {
     this.#state = reduceTop(this.#state, event, this.#overview, this.#timeline);
   }
 

@@ -22,7 +22,7 @@ export interface TopRequest {
   readonly intervalMs: number;
   /** The actions that change the cluster. Without them, the view is read-only. */
   readonly actions?: TopNodeActions | undefined;
-  /** Only for a local cluster. */
+  /** Access to the nodes' logs and process output. Only a local cluster has it. */
   readonly nodeFiles?: LocalNodeFiles | undefined;
 }
 

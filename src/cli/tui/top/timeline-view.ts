@@ -12,7 +12,7 @@ import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { fitLine, highlightSelected, type Line, type Span, type Style, span, truncateLine } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 
-/** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
+/** Styles such as `kind` and `crc` only pick a colour. The symbols differ, so that lanes are readable without it. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [symbol: string, label: string, style: Style]>> = {
   leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
@@ -46,7 +46,7 @@ export interface TimelineInput {
   /** The nodes to show, in the order of the table. */
   readonly nodes: readonly NodeOverview[];
   readonly selectedUrl?: string | undefined;
-  /** The number of scale steps to zoom out from the scale that just fits the whole history. Negative values zoom in. */
+  /** An offset from the scale that just fits the whole history. Positive values zoom out; negative values zoom in. */
   readonly zoom: number;
 }
 
@@ -218,7 +218,7 @@ function getBarCharacter(eighths: number): string {
   return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
 }
 
-/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. The exact maximum would rescale all bars every second. */
+/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that ended at the exact maximum would change every second. */
 function roundUpAxisMax(value: number): number {
   if (value === 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));

@@ -1,5 +1,4 @@
-// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output. An
-// overview is the status of all nodes at one point in time.
+// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
 
 import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';

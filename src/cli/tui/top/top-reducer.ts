@@ -152,7 +152,7 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
     return wantsOutput
       ? { ...state, page: { type: 'output', top: 0 }, filter: '' }
       : { ...state, exitReason: 'inspect' };
-  // `system` is set only for a cluster of another program.
+  // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
   return { ...state, message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false } };

@@ -39,7 +39,7 @@ export interface TopState {
   readonly pendingAction: (NodeActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
   /** A status message, shown until the next key press. Unless it reports a failure, it also expires. */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
-  /** Set when the view closes. With `inspect`, it reopens when the user leaves the log inspector. */
+  /** Set when the view closes. `inspect` opens the log inspector, and reopens this view afterwards. */
   readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
 

@@ -70,12 +70,12 @@ export function renderTopScreen(
 export function formatTopText(overview: ClusterOverview, { columns }: { readonly columns: number }): string {
   const rows = Number.POSITIVE_INFINITY;
   const { nodes } = overview;
-  const view = { overview, timeline: buildInitialTimeline(overview), nodes, zoom: 0 };
+  const timelineInput = { overview, timeline: buildInitialTimeline(overview), nodes, zoom: 0 };
   const sections = buildSections(overview, { columns, rows, isShortScreen: false }, [
     () => renderNodeTable(nodes, overview, columns),
-    () => renderTimeline(view, { columns, rows: countTimelineRows(nodes.length), chartRows: 1 }),
+    () => renderTimeline(timelineInput, { columns, rows: countTimelineRows(nodes.length), chartRows: 1 }),
   ]);
-  const lines = stackSections(sections, rows, 1);
+  const lines = stackSections(sections, rows, /* gap */ 1);
   return lines.map((each) => toPlainText(escapeSpans(each))).join('\n');
 }
 
@@ -111,7 +111,7 @@ function renderContent(
       ),
     (rows) => renderVisibleTimeline({ overview, timeline, nodes, selectedUrl, zoom }, size, rows),
   ]);
-  const body = stackSections(sections, lineCount - 1, isShortScreen ? 0 : 1);
+  const body = stackSections(sections, lineCount - 1, /* gap */ isShortScreen ? 0 : 1);
   return [...body.slice(0, lineCount - 1), notice ?? renderKeyHints(state, overview)];
 }
 
@@ -222,7 +222,7 @@ function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): rea
   const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const formatLockName = (name: string) => {
-    // The right to stop a node is reserved with a specially named lock.
+    // `raft node may-stop` reserves the right to stop a node by taking a specially named lock.
     const reservedNode = parseReservationName(name);
     return reservedNode === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reservedNode.id)}`;
   };

@@ -40,14 +40,14 @@ export const WHERE_CONTEXT: ExpressionContext = {
   example: 'op == "put" && key.startsWith("user/")',
 };
 
-/** The variables of one entry; empty or 0 if it lacks them. The command is decoded only if a condition needs it. */
+/** The variables of one entry. A variable that does not apply is '' or 0. The command is decoded on first use. */
 export class WhereVariables {
   readonly #entry: LogEntry;
   readonly #change: RequestedChange | undefined;
   #payload: AnyPayload | undefined;
   #command: KvCommand | null | undefined;
 
-  /** For a transaction or a foreign entry, `change` selects the change that the values describe. */
+  /** A transaction or a foreign entry can change many keys. `op`, `key` and `value` then describe `change`. */
   constructor(entry: LogEntry, change: RequestedChange | undefined = entry.foreign?.payload.changes[0]) {
     this.#entry = entry;
     this.#change = change;

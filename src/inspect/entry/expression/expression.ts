@@ -68,7 +68,7 @@ export class Expression<Values extends object> {
       return this.#evaluateParsed(values) === true;
     } catch (error) {
       const code = getSystemErrorCode(error);
-      // A bad index also gives false if `state` is that of a defined machine (`dyn`): its lists usually start empty.
+      // A missing list item is also false in the `state` of a defined machine (type `dyn`): lists usually start empty.
       if (code === 'no_such_key' || (code === 'index_out_of_bounds' && this.#context.variables.state === 'dyn'))
         return false;
       throw toUsageError(this.#text, this.#context, error);

@@ -25,6 +25,7 @@ export function openChangeReplay(
     let replay: ForeignReplay | undefined;
     let expectedIndex: bigint | undefined;
     let knowsAllKeys = false;
+    // Whether the server had data before the log's first entry, as after a restore.
     let startsFromNonEmptyState = false;
     const onInitialState = (isNonEmpty: boolean) => {
       startsFromNonEmptyState = isNonEmpty;
@@ -47,7 +48,7 @@ export function openChangeReplay(
           knowsAllKeys = index === 1n && !startsFromNonEmptyState;
           replay = format.createReplay({ isComplete: knowsAllKeys, needsValue });
         }
-        // If a snapshot ends just before this entry, continue from it, because it knows all keys.
+        // If a saved state ends just before this entry, continue from that state, because it contains all keys.
         const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
         if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
         const restoredItems =

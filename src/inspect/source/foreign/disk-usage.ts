@@ -40,7 +40,7 @@ async function measureFile(
   return usage && { file, ...usage };
 }
 
-/** Measures progress by the bytes that a parser reads. It reads some twice, so progress can reach 100% early. */
+/** Reports the bytes that a parser reads as progress. A parser may reread bytes, so progress can reach 100% early. */
 function* withProgress<T>(steps: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;
   let step = steps.next();

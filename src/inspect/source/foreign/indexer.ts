@@ -13,7 +13,7 @@ export class ForeignIndexer implements Indexer {
   readonly #location: LogLocation;
   readonly #tailReader: ForeignTailReader;
   readonly #selector: Selector | undefined;
-  /** The counts before any damage at the tail, which may be a write in progress. The next update rolls back to them. */
+  /** The row counts without trailing damage, which may be a write in progress. The next update drops later rows. */
   #confirmedCounts = { rowCount: 0, skippedCount: 0 };
   /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
   readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
@@ -56,7 +56,7 @@ export class ForeignIndexer implements Indexer {
   ): { readonly earlierParts?: readonly RecordLocation[] } {
     if (foreign?.splitCommandId === undefined) return {};
     const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];
-    // Only the last part has `completeCommand`.
+    // `completeCommand` is null in every part but the last.
     if (foreign.payload.completeCommand === null) {
       this.#pendingParts.set(foreign.splitCommandId, [...earlierParts, { segment, offset }]);
       return {};

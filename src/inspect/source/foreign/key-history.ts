@@ -27,7 +27,7 @@ export interface ForeignKeyChange extends KeyChange {
   readonly refusal: string | null;
 }
 
-/** An entry's attempt to change a key. `change` is undefined if it was rejected; `effect` covers the whole entry. */
+/** An entry's attempt to change one key. `change` is undefined if rejected. `effect` describes the entire entry. */
 interface ChangeAttempt {
   readonly index: bigint;
   readonly term: bigint;
@@ -66,7 +66,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
         this.#secretKeys.add(key);
         secrets.hasShownSecret ||= !secrets.isMaskingOn;
       }
-      // A change can carry the revision of the value that it replaces. Fill that into the key's previous change.
+      // A change may reveal the revision of the value that it replaces, which is the previous change's revision.
       const previousAttempt = change && sink.findLatest(key);
       if (previousAttempt !== undefined) previousAttempt.revision ??= change?.revisionBefore || undefined;
       const valueBytes = (change?.before?.length ?? 0) + (change?.after?.length ?? 0);
@@ -108,7 +108,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
           shouldMaskValues && changeDescription.text !== ''
             ? describeMaskedChange(changeDescription, change?.after)
             : changeDescription.text;
-        // The caveat says that the replay only assumed the change. A known revision proves that it was applied.
+        // A caveat such as "if the key existed" marks an unconfirmed change. A known revision confirms the change.
         const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
         return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
       },
@@ -123,7 +123,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   }
 }
 
-/** Records an entry's range deletes, the changes with `isInDeletedRange`. They may remove keys that the log lacks. */
+/** Records an entry's range deletes as ranges, because they may also remove keys that the log never mentions. */
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
     const { key, isInDeletedRange } = change;

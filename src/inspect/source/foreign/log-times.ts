@@ -13,7 +13,7 @@ import { ForeignScan } from './scan.ts';
 /** Hints less than this far apart count as approximately the same time. */
 const CLOSE_HINTS_MS_MAX = 60_000;
 
-/** Inexact hints are thinned to one per this interval, because a long log has many. */
+/** The minimum time between stored inexact hints. A long log has too many to keep them all. */
 const INEXACT_HINT_INTERVAL_MS = 100;
 
 interface IndexedHint extends TimeHint {
@@ -25,7 +25,7 @@ export interface TimedIndexRange {
   readonly from: bigint;
   /** The last index of the range. Undefined if no entry is known to be newer than the span. */
   readonly to: bigint | undefined;
-  /** The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint. */
+  /** The times of the nearest hints before and after the range, in Unix milliseconds; undefined if there is none. */
   readonly earlierHintAtMs: number | undefined;
   readonly laterHintAtMs: number | undefined;
 }
@@ -46,7 +46,7 @@ export class LogTimes {
     return this.#hints.length > 0;
   }
 
-  /** Call this in log order. Ignores an inexact hint that is older than the previous hint: its request arrived late. */
+  /** Call this in log order. Drops an inexact hint that is close to the previous hint, or older (a late request). */
   addHint(index: bigint, hint: TimeHint): void {
     // A repeated index means that a new leader has overwritten the tail of the log.
     while ((this.#hints.at(-1)?.index ?? -1n) >= index) this.#hints.pop();
@@ -91,7 +91,7 @@ export class LogTimes {
     const lastCandidateIndex = nextHint === undefined ? lastIndex : nextHint.index - 1n;
     if (previousHint.precision === 'about')
       return { index: previousHint.index, latestPossibleIndex: lastCandidateIndex };
-    // Entries after an `after` hint may have been written at any time before the next hint.
+    // An `after` hint is only a lower bound, so the entries up to the next hint are dated only if that hint is close.
     const nextHintAtMs = nextHint?.timeMs ?? Number.POSITIVE_INFINITY;
     return previousHint.precision === 'after' && nextHintAtMs - previousHint.timeMs >= CLOSE_HINTS_MS_MAX
       ? undefined

@@ -6,7 +6,7 @@ import { ForeignScan } from './scan.ts';
 
 interface ForeignReadOptions extends ReadOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Called once the reader knows whether the server had data before the log's first entry, as after a restore. */
+  /** Called once. `isNonEmpty` means that the server had data before the log's first entry, as after a restore. */
   readonly onInitialState?: (isNonEmpty: boolean) => void;
 }
 
@@ -61,17 +61,17 @@ async function* readInOnePass(
     onEntry: (frame) => buffer.add({ segment, item: { type: 'entry', frame } }),
     onProblem: (problem) => buffer.add({ segment, item: { type: 'problem', problem } }),
   });
-  let hasCalledBack = false;
+  let hasReportedInitialState = false;
   for (segment of location.segments) {
     for await (const _ of scan.readSegment(segment)) {
       signal?.throwIfAborted();
       if (scan.reader.isInitialStateKnown !== true) continue;
-      if (!hasCalledBack) onInitialState?.(scan.reader.startsFromNonEmptyState === true);
-      hasCalledBack = true;
+      if (!hasReportedInitialState) onInitialState?.(scan.reader.startsFromNonEmptyState === true);
+      hasReportedInitialState = true;
       yield buffer.takeCommitted(scan.reader.committedThrough);
     }
   }
-  if (!hasCalledBack) onInitialState?.(scan.reader.startsFromNonEmptyState === true);
+  if (!hasReportedInitialState) onInitialState?.(scan.reader.startsFromNonEmptyState === true);
   yield buffer.takeAll();
 }
 

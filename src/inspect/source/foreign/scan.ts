@@ -19,7 +19,6 @@ export class ForeignScan {
   #fileBytes = 0;
   #deferredTailProblem: Problem | undefined;
 
-  /** Throws if `location` is not a foreign log. */
   constructor(location: LogLocation, { onEntry = () => {}, onProblem = () => {} }: Partial<ForeignLogVisitor> = {}) {
     const [{ path, format }] = location.segments;
     if (format === undefined) throw new Error(`${path} has no format`);
@@ -29,7 +28,8 @@ export class ForeignScan {
       onEntry,
       onProblem: (problem) => {
         const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
-        // In an append-only format, damage at the end may be a write in progress. `readSegment` decides.
+        // `canIndexesRepeat` marks an append-only format, in which damage at the end may be a write in progress.
+        // `readSegment` reports that damage later, unless the file has changed in the meantime.
         if (format.canIndexesRepeat && isAtEnd) this.#deferredTailProblem = problem;
         else onProblem(problem);
       },

@@ -111,7 +111,7 @@ export class ForeignSource implements LogSource {
     return findFact(scan.reader.facts, 'program');
   }
 
-  /** Scans the last file for the cluster id and the commit index. Undefined if the format does not record them. */
+  /** Scans the last file. Returns its reader, which has the cluster id and commit index, if the format records them. */
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const lastSegment = this.#location.segments.at(-1);
     if (!this.#format.recordsClusterId || lastSegment === undefined) return undefined;

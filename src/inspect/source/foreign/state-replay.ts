@@ -26,6 +26,7 @@ export async function openStateReplay(
   const { saved, skippedIndexes } = await findSavedState(location, targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
+  // Whether the server had data before the log's first entry, as after a restore.
   let startsFromNonEmptyState = false;
   const onInitialState = (isNonEmpty: boolean) => {
     startsFromNonEmptyState = isNonEmpty;
@@ -65,7 +66,7 @@ function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEnt
     : `Entries of this log have no times. Those up to index ${latestPossibleIndex} may be from before that time, too.`;
 }
 
-/** Finds the newest readable saved state up to `targetIndex`. `skippedIndexes` lists newer ones, newest first. */
+/** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */
 async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
   targetIndex: bigint | undefined,

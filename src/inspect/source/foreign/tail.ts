@@ -31,7 +31,8 @@ export class ForeignTailReader {
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
     if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
-    // The current file may be gone: servers delete old files, and a truncation in raft-wal deletes the newest file.
+    // The current file may be gone. If the server deleted it as old, continue with the next file. If a truncation in
+    // raft-wal deleted it, there may be no next file: `findIndex` then returns -1, which selects the last one.
     const { segments } = this.#location;
     const currentSegmentNumber = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
     const remainingSegments = segments.slice(currentSegmentNumber);
@@ -51,7 +52,7 @@ export class ForeignTailReader {
   #takeItems(segment: SegmentFile, logEndOffset: number): readonly TailItem[] {
     const items = this.#pendingItems.map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
-      // `canIndexesRepeat` marks the append-only formats. In those, damage at the end may be a write in progress.
+      // Damage at the end may be a write in progress only in an append-only format, which `canIndexesRepeat` marks.
       const isProvisional = isAtEnd && segment.format?.canIndexesRepeat === true;
       return { segment, item, isProvisional };
     });
@@ -71,7 +72,7 @@ export class ForeignTailer implements LogTailer {
   }
 
   async *poll(): AsyncGenerator<TailEvent, void> {
-    // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
+    // The suspected damage is real if the files have not changed since the previous poll: the loop then does not run.
     let confirmedDamage = this.#suspectedDamage;
     for await (const items of this.#tailReader.poll()) {
       confirmedDamage = undefined;

@@ -116,7 +116,7 @@ export function suggestDatabaseRestore(
   ];
 }
 
-/** Returns the bare restore commands. Undefined if the database is damaged or has no consistent (applied) index. */
+/** Returns the database's applied index and the commands that restore it. Undefined if it is damaged or at index 0. */
 export function buildRestorableState(
   args: MemberCommandArgs,
   database: EtcdDatabaseReport | undefined,

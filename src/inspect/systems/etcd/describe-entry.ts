@@ -266,8 +266,8 @@ function summarizeRequestOp(requestOp: ProtoMessage): RequestSummary {
 }
 
 /**
- * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3, then one operand field per target).
- * `onlyChangedKey` is set if the transaction changes a single key, which is then called "it".
+ * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3; the operand of target N is in field N + 4).
+ * `onlyChangedKey` is set if the transaction changes a single key. The description calls that key "it".
  */
 function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undefined): string {
   const operator = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';

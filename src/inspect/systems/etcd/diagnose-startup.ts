@@ -15,12 +15,12 @@ import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
 
-/** Matches a `wal` directory outside `member`, as when a backup of `member` was unpacked directly into the data directory. */
+/** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 
 const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
-/** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
+/** Predicts whether an etcd member would start, and else suggests repairs. Paths in `files` are relative to `wal`. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
   // `hasAllFiles` is false if only a single WAL file is checked. The member's other files do not matter then.
   const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
@@ -49,7 +49,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   };
 }
 
-/** Returns advice for a member that has a database but no WAL. Paths in `files` start at the database's directory. */
+/** Returns advice for a member that has a database but no WAL. Paths in `files` are relative to `snap`. */
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
   const database = await readMemberDatabase(files);
   return [
@@ -95,7 +95,7 @@ async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | 
   };
 }
 
-/** Returns advice if stray `wal` and `snap` directories sit next to `member`. etcd ignored them when it created the member. */
+/** Returns advice if stray `wal` and `snap` directories are next to `member`. etcd has ignored the data in them. */
 async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly string[]> {
   const directory = MEMBER_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];

@@ -26,7 +26,7 @@ export function* readEtcdDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsa
   };
 }
 
-/** Sums the sizes of current and old records in the `key` bucket, which has one record per change, in revision order. */
+/** Sums the sizes of current and old records in the `key` bucket. It has one record per change, in revision order. */
 class KeyBytesCounter {
   currentBytes = 0;
   /** The size of tombstones and superseded records. */

@@ -59,6 +59,7 @@ export function* findNextRecord(
     const { head, data } = candidate;
     budget.bytesLeft -= (previousCrcs.length + 1) * head.recordBytes;
     const { crc, type } = head;
+    // A record of type `crc` has no data: it only repeats the running checksum.
     const previousCrc = type === 'crc' ? crc : previousCrcs.find((seed) => crc32c(data, seed) === crc);
     if (previousCrc !== undefined) return { offset, previousCrc };
     const candidateEndOffset = offset + head.recordBytes;
@@ -73,7 +74,7 @@ export function* findNextRecord(
   return undefined;
 }
 
-/** Whether a record is torn, by etcd's isTornEntry: it extends past the end of the file, or a sector is all zeros. */
+/** Like etcd's isTornEntry: a record is torn if it extends past the end of the file, or has an all-zero sector. */
 export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boolean> {
   if (!(yield* window.load(offset, LENGTH_FIELD_BYTES))) return true;
   const windowOffset = offset - window.chunkOffset;

@@ -63,6 +63,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
     decodeMembers: decodeSnapshotMembers,
     isValidSnapshot: (bytes) => decodeSnapshotPosition(bytes) !== undefined,
   },
+  // The WAL is append-only, so overwritten entries remain in it.
   canIndexesRepeat: true,
   createClock: () => new EtcdClock(),
   recordsClusterId: true,

@@ -27,7 +27,7 @@ export interface MemberFiles {
   readonly sequenceGap: readonly [string, string] | undefined;
   /** The index of the newest usable snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
-  /** Whether a database sent by the leader (`INDEX.snap.db`) exists for that snapshot. It replaces the member's own database. */
+  /** Whether the leader sent a database (`INDEX.snap.db`) with that snapshot. It replaces the member's database. */
   readonly hasDatabaseFromLeader: boolean;
   /** Whether the WAL has a metadata record, which identifies the member. */
   readonly hasMetadata: boolean;

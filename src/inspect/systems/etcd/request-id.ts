@@ -23,7 +23,7 @@ const MEMBER_ID_BITS = 16;
 export class EtcdClock {
   readonly #lastIdTimeMsByMember = new Map<bigint, number>();
 
-  /** Returns an estimate of when the entry was written, if the entry allows one. Call it in log order. */
+  /** Estimates when the entry was written. Returns undefined if the entry gives no clue. Pass entries in log order. */
   observe({ command }: Pick<LogEntry, 'command'>): TimeHint | undefined {
     return this.inferTime(decodeEtcdRequest(command), command);
   }
@@ -35,8 +35,8 @@ export class EtcdClock {
   }
 
   /**
-   * Detects the first request of a process, and returns the process start time from its ID as a lower bound. For
-   * later requests, that bound would be too far in the past.
+   * If `id` is the first request ID of an etcd process, returns the process start time in it, as a lower bound on the
+   * request's time. Returns undefined for later requests, which may come long after the start.
    */
   #detectProcessStart(id: bigint): TimeHint | undefined {
     if (id === 0n) return undefined;

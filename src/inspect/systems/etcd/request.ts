@@ -196,7 +196,7 @@ const COMPARE_TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'l
 /** The field number of the operand for each of `COMPARE_TARGETS`. */
 const COMPARE_VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
 
-/** Decodes an etcdserverpb.Compare. If the operand is in a field that does not match the target, it counts as 0 or empty. */
+/** Decodes an etcdserverpb.Compare. An operand in the wrong field for its target counts as 0 or empty. */
 function decodeCompare(bytes: Uint8Array): Compare {
   const reader = new FieldReader(bytes);
   // Avoid array destructuring: it is slower, and this runs for nearly every entry.

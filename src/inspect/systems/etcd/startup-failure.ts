@@ -6,7 +6,7 @@ export interface StartupFailure {
   readonly text: string;
   /** Caveats, printed before the repair steps. */
   readonly notes?: readonly string[];
-  /** The steps to suggest: `replace` the member (the default), `add again` one that was removed, or `none`. */
+  /** What to suggest: `replace` the member (the default), `add again` if it was removed, or `none`. */
   readonly remedy?: 'replace' | 'add again' | 'none';
 }
 
@@ -82,7 +82,7 @@ function findSilentTruncation(
 ): StartupFailure | undefined {
   if (isLogIntact || stopPoint?.hasTrailingData !== true) return undefined;
   // A sole member commits only what is already on its disk, so a commit index beyond the damage proves a loss. In a
-  // larger cluster, an entry and the commit index that covers it can be in the same torn write.
+  // larger cluster it proves nothing: an entry and the commit index that covers it can be in the same torn write.
   const isLossCertain = database?.members.length === 1 && commitIndex > lastIndex;
   const lastReadableIndex = Number(lastReadableEntry?.index ?? 0n);
   const deletedEntriesText =

@@ -149,7 +149,7 @@ export class StartupWalReader {
   }
 }
 
-/** Returns the last index after loading the snapshot and the WAL from `startFile`; undefined if entries are missing. */
+/** Returns etcd's last index after it loads a snapshot and the WAL files from `startFile` on. Undefined at a gap. */
 export function findLastEntryIndex(
   runs: readonly EntryRun[],
   snapshotIndex: number,

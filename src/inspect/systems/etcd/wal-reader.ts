@@ -54,7 +54,7 @@ export class WalReader implements ForeignReader {
     this.#visitor = visitor;
   }
 
-  /** Whether `startsFromNonEmptyState` is final. */
+  /** Whether `startsFromNonEmptyState` can no longer change. */
   get isInitialStateKnown(): boolean {
     return this.#hasSeenClientRequest;
   }
@@ -204,7 +204,7 @@ export class WalReader implements ForeignReader {
     return true;
   }
 
-  /** Lists the possible running CRCs after a damaged record: its stored checksum or its data may still be intact. */
+  /** Lists the CRCs that the record after a damaged one may continue from: the stored CRC, or the CRC of the data. */
   #listPossibleCrcs(record: WalRecord | undefined): readonly number[] {
     if (record === undefined) return [];
     const { runningCrc } = this.#progress;
@@ -252,7 +252,7 @@ interface DamagedRegion {
   readonly isTail: boolean;
 }
 
-/** Decodes a protobuf message of integers. Returns `[]` if it has other fields, which only a snapshot may have. */
+/** Returns the integer fields of a record. Other fields are skipped in a snapshot; elsewhere they give `[]`. */
 function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];
   const reader = new FieldReader(data);

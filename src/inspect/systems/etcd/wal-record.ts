@@ -18,7 +18,7 @@ export const LENGTH_FIELD_BYTES = 8;
 /** The number of bytes needed to decode a `RecordHead`. */
 export const RECORD_HEAD_BYTES = 24;
 
-/** etcd's limit on a message between members. It bounds a record, which etcd 3.5.5+ limits only by its file size. */
+/** etcd's limit on a message between members. It serves as the record limit: etcd 3.5.5+ checks only the file size. */
 const DATA_BYTES_MAX = 512 * 1024 * 1024;
 
 const RECORD_TYPES = ['metadata', 'entry', 'state', 'crc', 'snapshot'] as const;
@@ -39,7 +39,7 @@ export interface RecordHead {
 
 /** Decodes the start of the record at `offset`; undefined if it is malformed. Does not verify the checksum. */
 export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead | undefined {
-  // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
+  // First check the protobuf tags of `type` (0x08) and `crc` (0x10). This rejects nearly every offset without a record.
   if (bytes[offset + LENGTH_FIELD_BYTES] !== 0x08 || bytes[offset + LENGTH_FIELD_BYTES + 2] !== 0x10) return undefined;
   const reader = new FieldReader(
     bytes,

@@ -61,7 +61,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   ];
 }
 
-/** Names the recovery from a server's own state. For Consul and Nomad, a backup may be newer than its snapshot. */
+/** Summarizes the recovery from a server's own state. Consul and Nomad use a snapshot, which may be out of date. */
 export function describeLocalStateRecovery(program: Program): string {
   return program === 'Vault'
     ? 'go on with vault.db, which has its data'

@@ -50,6 +50,7 @@ export class BackupChecker {
     }
   }
 
+  /** False once the input is known not to be a backup, which is a tar archive that starts with `meta.json`. */
   get mayBeBackup(): boolean {
     return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(META_FILE);
   }
@@ -89,7 +90,7 @@ export class BackupChecker {
     });
   }
 
-  /** Reports extra zeros after the archive, which Consul, Nomad and Vault reject with "unread uncompressed bytes remain". */
+  /** Consul, Nomad and Vault reject extra zeros after the archive, with "unread uncompressed bytes remain". */
   #checkPadding(): readonly string[] {
     return this.#archive.zeroBlockCount <= END_BLOCKS
       ? []

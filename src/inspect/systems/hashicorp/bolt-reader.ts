@@ -33,8 +33,7 @@ interface TreeWalk {
  *
  * bbolt reuses freed pages, so transaction N + 2 and later ones can overwrite the page tree of transaction N. A log
  * only grows at its end, though, so most pages stay unchanged. The reader therefore continues as long as each entry
- * follows the previous one. If one does not, it checks for a later transaction and, if there is one, restarts after
- * the last entry read.
+ * follows the previous entry. Otherwise, if a later transaction exists, the reader restarts after the last entry read.
  */
 export class BoltReader implements ForeignReader {
   // hashicorp/raft does not store its commit index.
@@ -42,12 +41,12 @@ export class BoltReader implements ForeignReader {
   readonly #visitor: ForeignLogVisitor;
   readonly #decoder = new EntryDecoder();
   #lastEntry: Position | undefined;
-  /** The contents of the bucket `conf`: the term and the vote. */
+  /** The bucket `conf`, which hashicorp/raft calls the stable store: the term and the vote. */
   #stableStoreValues: ReadonlyMap<string, Uint8Array> = new Map();
   /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
   #isGapAllowed = true;
   #fileBytes = 0;
-  /** How many more bytes may be read. It ends the walk if a damaged tree has a cycle. */
+  /** How many more bytes may be read. This budget stops the walk if a damaged tree has a cycle. */
   #readBudgetBytes = 0;
   readonly #reportedDamagedPages = new Set<number>();
 
@@ -81,7 +80,7 @@ export class BoltReader implements ForeignReader {
 
   /** Reads the buckets `conf` and `logs`. Returns false if a transaction after `meta` forces a restart. */
   *#readBuckets(meta: BoltMeta): ReadSteps<boolean> {
-    // Pages with overflow are read twice, the first time to learn their length.
+    // The budget is twice the file size, because a page with overflow is read twice: first only to learn its length.
     this.#readBudgetBytes = 2 * this.#fileBytes + meta.pageSize;
     const buckets: BoltItem[] = [];
     const startKey = new Uint8Array(0);

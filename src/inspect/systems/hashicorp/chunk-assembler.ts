@@ -29,7 +29,7 @@ export class ChunkAssembler {
   #term = 0n;
   #bufferedBytes = 0;
 
-  /** Converts entries, which must come in log order. The payload of a last chunk describes the complete command. */
+  /** Call this in log order. The entry with a command's last chunk gets the payload of the complete command. */
   toLogEntry(storedEntry: HashicorpEntry, { offset, recordBytes }: RecordInfo): LogEntry {
     const { index, term, data } = storedEntry;
     const chunk = decodeChunkInfo(storedEntry);

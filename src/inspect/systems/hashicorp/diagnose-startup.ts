@@ -19,7 +19,7 @@ export interface LogStoreDetails {
   readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
-  /** Rereads the index of the last entry. Defined only for a store that refuses to append an entry after a gap (raft-wal). */
+  /** Rereads the index of the last entry. Defined only for raft-wal, which refuses to append an entry after a gap. */
   readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
@@ -31,7 +31,7 @@ export async function diagnoseHashicorpStartup(
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
-  // If only one of the log's files was checked, only damage in that file allows a prediction.
+  // Predict nothing if only one of the log's files was checked and that file is intact.
   if (!log.hasAllFiles && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
@@ -72,7 +72,7 @@ export async function diagnoseHashicorpStartup(
   return { stateReports: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
 }
 
-/** Returns why the server would not start despite an intact log: its state is damaged, or ends before the log starts. */
+/** Returns why a server with an intact log would not start: its state is damaged, or ends before the log starts. */
 function findStateFailure(
   { first: firstEntry }: CheckedLog,
   { reports, index: stateIndex, preventsStart }: StartupState,
@@ -107,7 +107,7 @@ async function findLogBehindState(
   return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}`;
 }
 
-/** Reports a missing or empty `vault.db`. Vault then starts as a new server and creates an empty file. */
+/** Reports a missing or empty `vault.db`. Without that file, Vault starts as a new server and creates an empty one. */
 function findMissingVaultState(
   { last }: CheckedLog,
   { directory }: ServerFiles,
@@ -158,7 +158,7 @@ async function collectServerDetails(
 ): Promise<Omit<ServerDetails, 'existingFileNames'>> {
   const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  // A damaged or outdated log may lack servers that joined later. Vault also lists the servers in its state.
+  // A log that is damaged or behind the state may lack servers that joined later. Vault's state lists the servers too.
   const isLogUpToDate = isLogIntact && (last?.index ?? 0n) >= (state.index ?? 0n);
   const stateServers = isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
   const servers = ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];

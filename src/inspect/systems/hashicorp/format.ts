@@ -17,11 +17,11 @@ import { decodeRaftWalEntry } from './wal/entry.ts';
 import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './wal/segment.ts';
 import { RaftWalReader, readLastWalIndex } from './wal/wal-reader.ts';
 
-/** What the two log stores of hashicorp/raft have in common. */
 const COMMON_FORMAT = {
   library: 'hashicorp/raft',
   isUsedBySeveralPrograms: true,
   recordsClusterId: false,
+  // Each server writes its own entry 1 (the initial configuration), so healthy logs may differ there.
   hasPerServerFirstEntry: true,
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,

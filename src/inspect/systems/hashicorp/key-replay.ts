@@ -8,7 +8,7 @@ interface StoredItem {
   readonly value: Uint8Array;
   /** The index of the entry that wrote the value; 0 if unknown. */
   readonly modifyIndex: bigint;
-  /** Set if the write is only assumed to have succeeded: its check-and-set index for this key, or -1 if it had none. */
+  /** Set only for an assumed write (see `KeyReplay`): the index that it expected this key to have, or -1 if none. */
   readonly assumedPreviousIndex?: bigint | undefined;
 }
 
@@ -35,7 +35,7 @@ export class KeyReplay implements ForeignReplay {
     const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
     const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
-      // Only one check-and-set can replace a version, so this one fails if the assumed write expected the same index.
+      // Only one check-and-set can replace a version. If the assumed write expected the same index, this entry fails.
       if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.modifyIndex)
         return ifIndex === item.assumedPreviousIndex;
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
@@ -67,7 +67,7 @@ export class KeyReplay implements ForeignReplay {
     return this.#seenKeys?.has(key) !== false;
   }
 
-  /** Whether a key's state is known. An assumed write counts as confirmed if a client's condition names its index. */
+  /** Whether a key's state is known. A change that expects an assumed write's index shows that the write succeeded. */
   #isKeyStateKnown({ key, ifIndex }: RequestedChange): boolean {
     const item = this.#items.get(key);
     return this.#isSeen(key) && (item?.assumedPreviousIndex === undefined || item.modifyIndex === ifIndex);

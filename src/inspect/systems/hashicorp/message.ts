@@ -28,7 +28,7 @@ export function getMessageType(data: Uint8Array): number {
   return (data[0] ?? 0) & TYPE_MASK;
 }
 
-/** Returns the encoded fields. In a Consul config entry they are nested in a byte string, after the entry's kind. */
+/** Returns the encoded fields. Consul wraps a config entry in a byte string: first its kind, then its fields. */
 function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const wrapper = decodeMsgpack(body);

@@ -13,6 +13,7 @@ export const MISSING_RAFT_DB_CASES: readonly MissingLogCase[] = PEERS_INFO_PATHS
   suggestRecovery: suggestRecoveryWithoutLog,
 }));
 
+/** Paths in `files` are relative to the `raft` directory. `localStatePath` is the newest intact snapshot, if any. */
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
   const { path: localStatePath, preventsStart } = await checkSnapshots('.', files);
   // Only Nomad writes the file `raft/version`.

@@ -5,7 +5,7 @@ import { decodeConsulRequest } from './consul/describe-command.ts';
 import { ConsulReplay } from './consul/replay.ts';
 import { KeyReplay } from './key-replay.ts';
 
-/** Replays any hashicorp/raft log. Consul's requests go to `ConsulReplay`, and all other entries to `KeyReplay`. */
+/** Replays a hashicorp/raft log: Consul's requests with `ConsulReplay`, all others (Nomad, Vault) with `KeyReplay`. */
 export class HashicorpReplay implements ForeignReplay {
   readonly #options: ForeignReplayOptions;
   readonly keyReplay: KeyReplay;

@@ -16,7 +16,7 @@ const SECRET_KEYWORDS = 'passw(?:or)?d|passphrase|secret|token|credential|(?:api
 /** Matches user-chosen names that suggest a secret, in keys of the key-value store and in custom fields. */
 const SECRET_NAME_PATTERN = new RegExp(`${SECRET_KEYWORDS}|(?<![a-z])(?:pass|pwd?)(?![a-z])`, 'i');
 
-/** Matches the PascalCase names of Consul's and Nomad's built-in fields. */
+/** Matches Consul's and Nomad's built-in (PascalCase) field names, to which `SECRET_NAME_PATTERN` does not apply. */
 const BUILT_IN_FIELD_PATTERN = /^[A-Z]\w*[a-z]\w*$/;
 
 /** Matches text that contains a secret: a private key, a URL with a password, or `password = …` (also in JSON). */

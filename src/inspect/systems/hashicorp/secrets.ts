@@ -9,8 +9,8 @@ import { isSecretValue } from './secret-values.ts';
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
   if (payload?.shownKind !== 'command') return entry;
-  // A split command is masked entirely, because a secret can be in any of its entries. `completeCommand` is set in
-  // the last entry, and null in the others.
+  // A large command is split across entries. All their bytes are masked, because a secret can be in any of them.
+  // `completeCommand` is the joined command in the last entry, null in the earlier ones, and undefined if not split.
   const { completeCommand, timeMs } = payload;
   if (completeCommand === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
   const data = completeCommand ?? entry.command;
@@ -54,7 +54,7 @@ function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8A
   return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedUpToOffset)]);
 }
 
-/** Returns the secrets in order, as views of the message's bytes. `path` (dotted) and `name` identify the field. */
+/** Returns the secrets in order, as views of the message's bytes. `path` and `name` identify the field of `value`. */
 function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8Array[] {
   if (value instanceof Uint8Array)
     return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];

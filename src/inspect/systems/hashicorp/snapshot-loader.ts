@@ -11,7 +11,7 @@ import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
 import { HashicorpReplay } from './program-replay.ts';
 
-/** A decoded row, or the number of bytes needed to decode it. A number within the available bytes means damage. */
+/** A decoded row, or the number of bytes needed to decode it. If that many are already there, the row is damaged. */
 type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } | number;
 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
@@ -58,9 +58,9 @@ export class SnapshotLoader {
 
   /** Selects `#decodeRow` from the start of the snapshot, and decodes the header or Vault's first row. */
   #detectFormat(bytes: Uint8Array): RowOrNeededBytes {
-    const varintBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
-    if (varintBytes === 0 || varintBytes === bytes.length) return bytes.length + 1;
-    if (bytes[varintBytes] === VAULT_KEY_TAG) {
+    const varintLength = bytes.findIndex((byte) => byte < 0x80) + 1;
+    if (varintLength === 0 || varintLength === bytes.length) return bytes.length + 1;
+    if (bytes[varintLength] === VAULT_KEY_TAG) {
       this.#decodeRow = (rest) => this.#decodeVaultRow(rest);
       return this.#decodeRow(bytes);
     }
@@ -87,12 +87,12 @@ export class SnapshotLoader {
   }
 
   #decodeVaultRow(bytes: Uint8Array): RowOrNeededBytes {
-    const varintBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
-    if (varintBytes === 0) return bytes.length + 1;
-    const messageBytes = bytes.subarray(0, varintBytes).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
-    const length = varintBytes + messageBytes;
+    const varintLength = bytes.findIndex((byte) => byte < 0x80) + 1;
+    if (varintLength === 0) return bytes.length + 1;
+    const messageLength = bytes.subarray(0, varintLength).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
+    const length = varintLength + messageLength;
     if (length > bytes.length) return length;
-    const row = ProtoMessage.decode(bytes.subarray(varintBytes, length));
+    const row = ProtoMessage.decode(bytes.subarray(varintLength, length));
     // In a Vault row, field 1 is the key and field 2 the value. A row has no modify index, so pass 0.
     const apply = () => row && this.#replay.keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
     return row === undefined ? 0 : { length, apply };

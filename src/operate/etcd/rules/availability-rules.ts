@@ -1,4 +1,5 @@
 // Health rules for etcd's availability: lost quorum, split brain, down or partitioned members, stale addresses.
+// `explained` holds the members that an earlier rule has reported. A `silent` member accepts connections but hangs.
 
 import {
   describeMissingNodes,
@@ -69,7 +70,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     ];
     return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
   }
-  // Leave out the alarms, which stop writes for another reason.
+  // Ignore etcd's alarms: they also stop writes, but do not show that the quorum is lost.
   const isOutageCertain = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
   const reason = `${describeMissingNodes(missing)}, and ${quorum} of ${voterCount} voters are needed`;
   const message = isOutageCertain
@@ -86,7 +87,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   return [{ code: isOutageCertain ? 'no-quorum' : 'out-of-reach', nodes: missing, message, suggestions }];
 };
 
-/** Says that the responding voters have no leader, if that is so. Unreachable members may still follow a leader. */
+/** Returns a sentence if no responding voter has a leader. Unreachable members may still follow a leader. */
 function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
   if (runningVoters.length === 0 || runningVoters.some(({ reported }) => reported?.hasLeader === true)) return '';
   return ` ${formatNodeNames(runningVoters)} ${runningVoters.length === 1 ? 'has' : 'have'} no leader.`;
@@ -151,7 +152,7 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly string[
   ];
 }
 
-/** Reports running voters that do not follow the leader, or whose responses do not reach it. */
+/** Reports running voters that do not follow the leader or cannot reach it. `isLate` means stale poll data. */
 export const findPartitionedMembers: EtcdRule = (observation, { explained }) => {
   const { leader, running } = observation;
   if (leader === null || !isMemberRunning(leader)) return [];
@@ -260,7 +261,7 @@ export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
     suggestions: ['Stop it, and move its data directory away.'],
   }));
 
-/** Reports unresponsive addresses that are not in the member list, unless they may belong to a missing member. */
+/** Reports unresponsive addresses that are not in the member list, unless a member is down and so may own them. */
 export const findUnlistedAddresses: EtcdRule = ({ unlistedResults, members }) =>
   (members.every(isMemberRunning) ? unlistedResults : []).map(({ url, failure }) => ({
     code: 'out-of-reach',

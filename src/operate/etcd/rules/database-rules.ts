@@ -62,7 +62,7 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   if (fullest === undefined || observation.alarms.length > 0) return [];
   const { dbBytes, quotaBytes } = fullest.reported;
   const quotaMegabytes = toMegabytes(quotaBytes ?? 0);
-  // A full database has no alarm if it was disarmed without freeing space. The next write raises it again.
+  // A full database has no alarm if someone disarmed the alarm but freed no space. The next write raises a new one.
   const message = isAtQuota(fullest)
     ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
     : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
@@ -70,7 +70,7 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   return [{ code: isAtQuota(fullest) ? 'state-full' : 'quota-near', nodes: nearlyFull, message, suggestions }];
 };
 
-/** Suggests compacting old revisions, then defragmenting to release their space. A full etcd does neither by itself. */
+/** Suggests compacting old revisions, then defragmenting to free their space. A full etcd does neither by itself. */
 function suggestCompactAndDefrag(
   observation: EtcdObservation,
   fullMembers: readonly EtcdMember[],
@@ -91,7 +91,7 @@ function suggestCompactAndDefrag(
   return [...(isCompacted ? [] : [compactCommand]), etcdctl(members, 'defrag')];
 }
 
-/** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
+/** Reports databases that are mostly free space. This can wait, so it skips members that an earlier rule reported. */
 export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
   const isFragmented = (member: RunningMember) =>
     // At least half of the file must be free.

@@ -7,7 +7,7 @@ import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGa
 import type { EtcdMember, EtcdObservation, RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
-/** A median fsync time that risks elections and timeouts: etcd's histogram bound nearest to our own limit, 40 ms. */
+/** A median fsync time that risks elections and timeouts. Our nodes' limit is 40 ms; etcd's nearest bucket is 32. */
 const SLOW_DISK_MS = 32;
 
 /** Fewest writes needed to judge a disk. With fewer, one slow write would decide. */
@@ -113,7 +113,7 @@ export const findPromotableLearners: EtcdRule = (observation, { explained, etcdc
 
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 
-/** Readings that span this long count as a full minute, because they are five seconds apart. */
+/** Readings are five seconds apart, so those of the last minute may span only this long. */
 const FULL_WINDOW_MS = 55_000;
 
 export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) => {
@@ -131,9 +131,9 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) 
 };
 
 /**
- * Describes frequent elections from each member's count of leader changes since its start. This is the fallback until
- * a full minute has been observed. Returns undefined after that, or below one change per minute. Uses the lowest
- * count, because a member also counts reconnecting to the same leader.
+ * Until a full minute has been observed, judges elections by each member's count of leader changes since its start.
+ * Returns undefined after that minute, or if there was less than one change per minute. Uses the lowest count,
+ * because a member also counts a reconnection to the same leader as a change.
  */
 function describeElectionsSinceStart({ running, atMs }: EtcdObservation): string | undefined {
   const memberCounts = running.map(({ name, reported, pollResult: { readings } }) => {

@@ -1,5 +1,6 @@
 // Health rules for addresses and certificates. A probe (a request for a node's report) fails as `foreign` if a node
-// of another cluster responds, and as `stranger` if any other unexpected node or program does.
+// of another cluster responds, and as `stranger` if any other unexpected node or program does. `peerProbes` are the
+// probes between members. `explained` holds the nodes that earlier rules have already reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
@@ -60,8 +61,8 @@ function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
 
 /**
  * Reports members that run at an address other than the configured one. With a leader, the fix is a configuration
- * change. Without one, a moved node looks like a copy of a partitioned node, so it gets votes only after an operator
- * confirms the move with `--moved`.
+ * change. Without a leader, the others cannot tell a moved node from a copy of a partitioned node, so they vote for it
+ * only after an operator confirms the move with `--moved`.
  */
 export function findMovedNodes({ leader, nodes, peerProbes }: Observation): readonly Finding[] {
   const getConfiguredUrl = ({ id, report }: ObservedNode) =>
@@ -96,7 +97,7 @@ function areCertainlyDifferent(configuredUrl: string, url: string): boolean {
   return a.port !== b.port || (a.hostname !== b.hostname && isIpAddress(a) === isIpAddress(b));
 }
 
-/** Reports a second process with a member's id, such as on an old host that came back after the node moved. */
+/** Reports a second process with a member's id, for example on a host that came back after the node moved away. */
 export function findCopiedNodes({ duplicateProcesses }: Observation): readonly Finding[] {
   return duplicateProcesses.map(({ node, url }) => ({
     code: 'node-copied',
@@ -206,7 +207,7 @@ function suggestCertificateFix(
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
 export function findNodesOutOfReach({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  // Skip stopped and paused nodes: their relayed report may be from just before they stopped.
+  // Skip stopped and paused nodes: other members may have relayed a report from just before the node stopped.
   const outOfReach = nodes
     .filter((node) => isRunning(node) && node.probeFailure !== undefined)
     .filter((node) => !explained.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));

@@ -1,7 +1,7 @@
 // Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
 // unresponsive leader, frequent elections, and unfinished membership changes. `explained` holds the nodes that an
-// earlier rule has reported. `unresponsiveLeader` is a leader that a majority hears from but whose report is
-// unavailable. `isCutByUser` means that `raft cluster partition` is blocking links.
+// earlier rule has reported. `membershipSource` is the node status that supplies the member list. `isCutByUser`
+// means that `raft cluster partition` is blocking links.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
@@ -179,7 +179,7 @@ export function findPartitionedFollowers(
 ): readonly Finding[] {
   if (leader === null) return [];
   const leaderNodes = nodes.filter(({ report }) => report === leader);
-  // A node that `isLate` has not answered this poll yet, so its report is old. A late leader may have just been paused.
+  // `isLate`: the node has not answered this poll yet, so its report is old. A late leader may have just been paused.
   if (leaderNodes.some(({ isLate }) => isLate)) return [];
   // A node with a slow or hung disk does not respond to the leader either, but that is not a partition.
   const hasSlowDisk = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
@@ -240,7 +240,7 @@ export function findFrequentElections(observation: Observation): readonly Findin
 
 /**
  * Returns the id of the previous leader if it was lost within the last minute, based on the nodes' events. Undefined
- * if the current leader has heard from it since being elected: it then failed later, as a follower.
+ * if that node has responded to the current leader, because then it failed later, as a follower.
  */
 function findFormerLeaderId({ leader, nodes }: Observation): string | undefined {
   const leaderForMs = leader?.stats.leaderForMs ?? 0;
@@ -255,13 +255,13 @@ function findFormerLeaderId({ leader, nodes }: Observation): string | undefined 
   return typeof lastContactMs === 'number' && lastContactMs < leaderForMs ? undefined : formerLeaderId;
 }
 
-/** A busy node may answer the leader but not our probe. False if it is stopped or paused: the leader notices later. */
+/** A busy node may answer the leader but not our probe. For a stopped or paused node, the leader's view is stale. */
 function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport | null): boolean {
   if (probeFailure?.type === 'stopped' || probeFailure?.type === 'paused') return false;
   return leader?.status.members.find((member) => member.id === id)?.isHeard === true;
 }
 
-/** Reports a leader that does not respond to this host, but still leads over its existing connections. */
+/** Reports a leader that does not respond to this host, although a majority still hears from it. */
 export function findUnresponsiveLeader(
   { unresponsiveLeader: node, nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,

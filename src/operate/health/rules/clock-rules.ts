@@ -31,7 +31,7 @@ export function findClocksRejectingCertificates({ atMs, nodes }: Observation): r
     if (limitMs === undefined || (!isClockAhead && cause !== 'client-not-yet-valid')) return [];
     // Round down, because older releases report an expiry only to the day, and a start only to the minute.
     const roundedLimitMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
-    // The node may be right if, by this host's clock, the certificate is invalid too or expires within a day.
+    // Do not blame the node's clock if, by this host's clock, the certificate is invalid too or expires within a day.
     if (isClockAhead ? atMs > roundedLimitMs - DAY_MS : atMs < roundedLimitMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
     const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'since'];

@@ -12,7 +12,7 @@ import {
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
-/** For when the nodes with an intact log are not a majority. */
+/** The advice if the nodes with an intact log are not a majority. */
 const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   'raft snapshot save backup.snapshot   # before you stop any of them',
   'Then start a new cluster from the backup: raft snapshot restore --help',
@@ -40,7 +40,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
 
-/** Reports members with an older copy of their data, or with none. Skips nodes that earlier rules `explained`. */
+/** Reports members with an older copy of their data, or with none. `explained`: nodes that earlier rules reported. */
 export function findOutdatedNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !explained.has(node));
   return outdated.map((node) => {
@@ -55,7 +55,7 @@ export function findOutdatedNodes(observation: Observation, explained: ReadonlyS
   });
 }
 
-/** Names the peers that detected the data loss. One that joined after the copy was made is shown by its id. */
+/** Names the peers that detected the data loss. A peer that is not in `nodes`, having joined later, is shown by id. */
 function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly ObservedNode[]): string {
   const ids = new Set(outdated.flatMap(({ report }) => report?.status.outdatedBy ?? []));
   return [...ids].map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`).join(', ');
@@ -66,7 +66,7 @@ function hasLostLog({ report }: ObservedNode): boolean {
   return report?.stats.disk.isLogLost === true;
 }
 
-/** Marks the nodes that lost their log as stopped, because the entries that they acknowledge are not durable. */
+/** Treats a node as stopped if its log is lost, because the entries that it acknowledges are not durable. */
 export function markLostLogsAsDown(observation: Observation): Observation {
   const nodes = observation.nodes.map(
     (node): ObservedNode => (hasLostLog(node) ? { ...node, report: null, state: 'stopped' } : node),
@@ -83,23 +83,25 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
   const members = membershipSource?.members ?? [];
   // Without a majority of intact logs, the nodes that are down are needed too.
-  const absent = isMajority(intact, members) ? [] : nodes.filter((node) => !isRunning(node) && !hasDamagedData(node));
-  const suggestions = isMajority([...intact, ...absent], members)
-    ? [...suggestRestarts(absent), suggestRestartToCopyLog(nodesWithoutLog, absent)]
+  const nodesToStart = isMajority(intact, members)
+    ? []
+    : nodes.filter((node) => !isRunning(node) && !hasDamagedData(node));
+  const suggestions = isMajority([...intact, ...nodesToStart], members)
+    ? [...suggestRestarts(nodesToStart), suggestRestartToCopyLog(nodesWithoutLog, nodesToStart)]
     : SAVE_AND_RESTORE_SUGGESTIONS;
   return [{ code: 'log-lost', nodes: nodesWithoutLog, message, suggestions }];
 }
 
-/** After a restart, a node copies the log from the others. That needs a quorum, so `absent` must return first. */
+/** After a restart, a node copies the log from the others. That needs a quorum, so `nodesToStart` go first. */
 function suggestRestartToCopyLog(
   nodesWithoutLog: readonly ObservedNode[],
-  absent: readonly ObservedNode[],
+  nodesToStart: readonly ObservedNode[],
 ): Suggestion {
   const nodeArguments = formatNodeArguments(nodesWithoutLog);
   const [conditionPrefix, conditionSuffix] =
-    absent.length === 0
+    nodesToStart.length === 0
       ? ['', '']
-      : [`once ${formatNodeNames(absent)} can vote: `, ` once ${formatNodeNames(absent)} can vote`];
+      : [`once ${formatNodeNames(nodesToStart)} can vote: `, ` once ${formatNodeNames(nodesToStart)} can vote`];
   return {
     localClusterArgs: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${conditionPrefix}copies the log from the others`,
     fallbackText:

@@ -5,8 +5,8 @@ import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 
 /**
- * Reports members whose machines cannot work together. It blames those that differ from `membershipSource`: the
- * leader, or else the node with the newest configuration.
+ * Reports members whose machines cannot work together. Blames those that differ from `membershipSource`: the leader,
+ * or else the node with the newest configuration. Skips the nodes in `explained`, which an earlier rule reported.
  */
 export function findOtherMachines(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const members = listMemberNodes(observation).filter((node) => isRunning(node) && !explained.has(node));

@@ -31,7 +31,7 @@ interface BrokenLink {
 const ROUND_TRIPS_RECOMMENDED = 10;
 const ROUND_TRIPS_PER_TIMEOUT_MIN = 5;
 
-/** A link counts as blocked once the time without contact exceeds this plus three round trips. */
+/** A link counts as blocked after it has been silent for this long plus three round trips. */
 const BLOCKED_LINK_SILENCE_MS = 500;
 
 /**
@@ -90,7 +90,7 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
   return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`;
 }
 
-/** Reports latency so high that a few late messages cause an election. Skips nodes that an earlier rule reported. */
+/** Reports latency so high that a few late messages cause an election. `explained`: nodes already reported. */
 export function findSlowNetwork(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader } = observation;
   if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];

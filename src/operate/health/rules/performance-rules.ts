@@ -139,7 +139,7 @@ export function findLaggingNodes(observation: Observation, explained: ReadonlySe
   });
 }
 
-/** Whether the state is over its limit, so that a leader rejects additions. Earlier releases report no size. */
+/** Whether the state machine exceeds its size limit, so a leader accepts only deletes. Old releases report no size. */
 export function isStateFull({ stats: { state } }: NodeReport): boolean {
   return state !== undefined && state.bytes > state.bytesMax;
 }
@@ -161,7 +161,7 @@ function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   return [{ localClusterArgs, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` }];
 }
 
-/** Reports writes that are slow because the commands are large, as one finding: all nodes write the same ones. */
+/** Reports writes that are slow because of large commands. All nodes write the same commands, so it is one finding. */
 export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
   const affected = nodes.filter(isRunning).flatMap((node) => {
     const { tookMs = 0, largeWriteSizes } = detectSlowWrites(node.report) ?? {};

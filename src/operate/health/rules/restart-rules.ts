@@ -14,14 +14,14 @@ const STABLE_AFTER_MS = 60_000;
 /** A loop is also over after this many average intervals without a restart: the restarts were probably manual. */
 const STABLE_AFTER_INTERVALS = 2;
 
-/** A node that has restarted `count` times in the last `withinMs`. */
 interface RestartingNode {
   readonly node: ObservedNode;
+  /** The number of restarts in the last `withinMs`. */
   readonly count: number;
   readonly withinMs: number;
 }
 
-/** Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited. */
+/** Lists the nodes that are in a restart loop, judging by the restarts that their peers have seen. */
 export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
     // Take the highest count, because a peer knows only of the restarts since its own start.
@@ -44,6 +44,7 @@ function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly Observ
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
 
+// These are two rules so that `diagnose.ts` can rank a node that is down higher than one that is up.
 export const findRestartLoopsWhileDown: HealthRule = (observation) => findRestartLoops(observation, { isUp: false });
 export const findRestartLoopsWhileUp: HealthRule = (observation) => findRestartLoops(observation, { isUp: true });
 

@@ -34,7 +34,7 @@ export function runRules<Rule>(
   }));
 }
 
-/** Builds a suggested `raft` command, or returns its fallback text if the local cluster or CA is missing. */
+/** Builds a suggested `raft` command, or its fallback text if it needs a local cluster or a CA and there is none. */
 function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
   if (typeof suggestion === 'string') return suggestion;
   if ('localClusterArgs' in suggestion)

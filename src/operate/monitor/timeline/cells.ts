@@ -36,7 +36,7 @@ export function computeThroughputCells(steps: readonly ThroughputStep[], grid: T
   }));
 }
 
-/** A phase is a node's state as seen from outside. Most severe first. */
+/** The phases (states of a node, as the monitor observes them), most severe first. */
 const PHASES_BY_SEVERITY: readonly Phase[] = [
   'down',
   'paused',

@@ -14,7 +14,7 @@ export interface PhasePeriod extends TimeSpan {
   readonly term: number | null;
 }
 
-/** A follower without contact for this long counts as `no-contact`. A leader hears from a healthy one far more often. */
+/** A follower counts as `no-contact` if the leader has not heard from it for this long, which is many heartbeats. */
 const CONTACT_TIMEOUT_MS = 2_000;
 
 export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOverview, 'leader'>): Phase {
@@ -57,7 +57,7 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   if (phase === 'no-contact') return hasLostContact ? lastPhaseEvent.atMs : lastHeardAtMs;
   if (lastPhaseEvent === undefined) return leaderElectedAtMs;
   if (lastPhaseEvent.type !== 'role') return lastPhaseEvent.atMs;
-  // After losing contact or stepping down, the node follows from the next election on (events are newest first).
+  // The node lost contact or stepped down, so it has followed since the next election. Events are newest first.
   return (
     overview.events.findLast(({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs)
       ?.atMs ?? null

@@ -41,7 +41,7 @@ const PERIODS_MAX = 5_000;
 /** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
 export const SILENCE_BEFORE_DOWN_MS = 3_000;
 
-/** How long the commit index must stay below the highest one seen before the lower value is believed. */
+/** A drop of the commit index is ignored until it has lasted this long. */
 const COMMIT_REGRESSION_MS_MAX = 10_000;
 
 interface CommitSample {
@@ -49,7 +49,7 @@ interface CommitSample {
   readonly atMs: number;
 }
 
-/** If candidate periods overlap, the phase listed first wins: a paused leader was not leading. */
+/** If reconstructed periods overlap, the phase listed first wins. For example, a paused leader counts as paused. */
 const PHASES_BY_PRECEDENCE: readonly Phase[] = [
   'down',
   'starting',
@@ -256,7 +256,7 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   for (const { fromMs, toMs } of [...leaderPeriods, { fromMs: leaderElectedAtMs, toMs: atMs }])
     yield { fromMs: Math.max(fromMs, startedAtMs), toMs, phase: 'follower', term: null };
   for (const event of nodeEvents) {
-    // Recordings from earlier releases lack `leaderlessMs`, so estimate it from the next election.
+    // Recordings from earlier releases lack `leaderlessMs`, so assume no leader until the next election.
     const nextElectionAtMs = leaderPeriods.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
     yield* inferOutages({ leaderlessMs: nextElectionAtMs - event.atMs, ...event });
   }

@@ -17,7 +17,7 @@ export interface PageData {
   readonly spanMs: number;
   readonly header: RecordingHeader;
   readonly headline: string;
-  /** The events of the narrative, in chronological order. */
+  /** What happened, as sentences in chronological order. */
   readonly moments: readonly NarrativeEvent[];
   readonly lanes: readonly PageLane[];
   /** The intervals in which writes were refused. */
@@ -112,7 +112,7 @@ function summarizeProblems({ problems }: ClusterOverview): string {
   return messages.join(' ');
 }
 
-/** An interval without a write rate takes the next known rate, which was measured across the gap. */
+/** An interval without a write rate takes the next known rate, because that measurement spans the interval too. */
 function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes'] {
   let rate: number | null = null;
   return steps

@@ -30,7 +30,7 @@ export class DiskCheck {
     return this.#failure;
   }
 
-  /** Skips the test after a recent write or test. Resolves when the test finishes, or after `TEST_WAIT_MS`. */
+  /** Tests the disk, unless it was recently written or tested. Waits at most `TEST_WAIT_MS` for the test to finish. */
   async run(lastWriteAgeMs: number): Promise<void> {
     const nowMs = this.#clock.nowMs();
     // A successful write since the last test clears that test's failure.

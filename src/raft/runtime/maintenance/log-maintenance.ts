@@ -44,7 +44,7 @@ export class LogMaintenance {
     }
   }
 
-  /** Warns if the log files were deleted or replaced. The node runs on: its open files may be the last copy. */
+  /** Warns if the log files were deleted or replaced. The node keeps running: its open files may be the last copy. */
   async checkFiles(): Promise<void> {
     const wasLogMissing = this.#isLogMissing;
     try {

@@ -20,7 +20,7 @@ export interface SnapshotTransferDeps {
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
   readonly #deps: SnapshotTransferDeps;
-  /** The sender, term and index of the incoming snapshot. A new key may mean another file, so start again. */
+  /** The sender, term and index of the incoming snapshot. If one changes, the file may differ: restart at byte 0. */
   #transferKey = '';
   #receivedBytes = 0;
   #isWriting = false;
@@ -66,7 +66,7 @@ export class SnapshotTransfer {
     return { ...message, offset: this.#receivedBytes, data: NO_DATA };
   }
 
-  /** An empty chunk completes the file. Returns the bytes received so far, or 0 to restart after damage. */
+  /** An empty chunk completes the file. Returns the bytes received so far, or 0 if the file is damaged. */
   async #writeChunk({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
     const { core, snapshots, clusterId, logger, driver } = this.#deps;
     if (data.length > 0) {

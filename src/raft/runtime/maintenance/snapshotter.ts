@@ -44,7 +44,7 @@ export class Snapshotter {
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot = 0;
   #isSaving = false;
-  /** Whether the last attempt failed. It blocks further attempts until the next `checkSpace`. */
+  /** Set after a failed attempt. `takeIfDue` then does nothing until the next `checkSpace`. */
   #hasFailed = false;
 
   constructor(deps: SnapshotterDeps) {
@@ -142,9 +142,8 @@ export class Snapshotter {
 }
 
 /**
- * Returns the bytes of log between two snapshots: four times the state's size, because a large snapshot is slow, but
- * at most `4 * logBytesMin`, to keep replay at startup short. In any case at least the state's size and
- * `logBytesMin`.
+ * Returns the bytes of log between two snapshots: four times the state's size, because a large snapshot is slow.
+ * A cap of `4 * logBytesMin` keeps replay at startup short, but the result is never less than either argument.
  */
 function computeSnapshotIntervalBytes(stateBytes: number, logBytesMin: number): number {
   return Math.max(logBytesMin, stateBytes, Math.min(4 * stateBytes, 4 * logBytesMin));

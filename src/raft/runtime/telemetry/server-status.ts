@@ -45,7 +45,7 @@ export function buildServerStatus(server: {
     // A log index, not a time. Clients of the first release never interpret it: they send it back to open a session.
     logTimeMs: applier.lastApplied,
     isOutdated: outdatedBy !== undefined,
-    // `outdatedBy` is the node that detected this node's data loss. It is reported only if it is a peer.
+    // `outdatedBy` is the peer that detected this node's data loss. The node's own id stands for an unknown peer.
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
     level: applier.level,
     levelMax: core.options.levelMax,

@@ -8,7 +8,7 @@ import type { StateDifference } from '../../stats.ts';
 
 const HASH_INTERVAL_ENTRIES = 1_024;
 
-/** Hashing a live snapshot reads the whole state. The interval grows to keep within this many bytes per entry. */
+/** The hashing budget. Hashing a live snapshot reads the whole state, so a larger state is hashed less often. */
 const HASHED_BYTES_PER_ENTRY = 16;
 
 type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listLiveChunks'>>;
@@ -24,8 +24,8 @@ const SENT_HASHES_MAX = 32;
 
 /**
  * Detects diverging state machines by comparing this node's state hashes with those of its peers. All nodes apply the
- * same commands, so their states differ only if a command behaves differently on one of them. A difference stops no
- * node, because the leader may be the one that is wrong.
+ * same commands, so their states differ only if a command behaves differently on one of them. No node stops over a
+ * difference, because the leader's state may be the wrong one.
  */
 export class StateHashes {
   readonly #machine: HashedMachine;

@@ -19,16 +19,16 @@ import { PeerRestarts } from './peer-restarts.ts';
 /** The last log index is sampled once a second, to estimate the age of the entries that a peer lacks. */
 const INDEX_SAMPLES_MAX = 3_600;
 
-/** The most unanswered requests to peers whose send times are kept, to measure round trips. */
+/** To measure round trips, the send times of at most this many unanswered requests are kept. */
 const TIMED_REQUESTS_MAX = 1_024;
 
 /**
- * A hard state write takes three fsyncs, so a third of its duration counts as the disk latency. Such writes are the
- * only samples on a node without a leader.
+ * A hard state write takes three fsyncs, so a third of its duration counts as the disk latency. These writes are
+ * sampled because a node without a leader writes nothing else.
  */
 const HARD_STATE_SYNCS = 3;
 
-/** The cumulative counters at the end of one second. */
+/** The cumulative counters at the end of one second. `refused` counts rejections due to overload. */
 interface CounterSample {
   readonly commands: number;
   readonly refused: number;

@@ -12,8 +12,8 @@ export interface PropertyViolation {
 
 /**
  * Checks the commands that nodes apply.
- * - State Machine Safety (figure 3): at each index, all nodes apply the same command at the same feature level (the
- *   version of the rules for applying entries), and get the same response and state.
+ * - State Machine Safety (figure 3): at each index, all nodes apply the same command at the same feature level, and
+ *   get the same response and state.
  * - Upgrades: the level never decreases along the log, and a command has no effect below the level that it requires.
  */
 export class AppliedCheck {

@@ -19,8 +19,8 @@ export class DurableState {
   lastIndex: number;
   /** In log order. */
   configurations: readonly LoggedConfiguration[];
-  /** The batch that is being written and is not yet durable. */
   pendingWrite: PersistBatch | undefined;
+  /** The node's term when it last started. */
   readonly startTerm: number;
   #termRuns: TermRun[];
 

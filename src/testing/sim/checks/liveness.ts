@@ -49,7 +49,7 @@ export function needsRecovery({ operator, getDurableState }: LivenessContext, no
   // A node that has rejoined with a new disk no longer counts as the initial member with the same id.
   const isInitialMember = (id: NodeId) =>
     statesById.has(id) && nodes.some((node) => node.id === id && node.isInitialMember);
-  // An empty log looks like a wiped disk unless a majority of the initial members is present.
+  // A node with an empty log may have a wiped disk. Only a majority of the initial members can rule that out.
   const isSeeminglyWiped = (state: DurableState | undefined) =>
     state?.lastIndex === 0 &&
     state.latestConfiguration.configuration.voters.length > 0 &&
@@ -69,7 +69,7 @@ export function needsRecovery({ operator, getDurableState }: LivenessContext, no
   const canWin = ([candidateId, state]: [NodeId, DurableState | undefined]): boolean => {
     if (state === undefined || hasTruncatedTail(state)) return false;
     const { configuration } = state.latestConfiguration;
-    // A node campaigns if it is a voter in its own configuration, or in that of a node with an older log.
+    // A voter campaigns. So does a non-voter that blocks a node with an older log, which still needs its vote.
     const mayCampaign = [...statesById.values()].some(
       (other) =>
         other !== undefined &&

@@ -19,8 +19,8 @@ export class LostDataCheck implements Tap {
   readonly #fail: (detail: string) => void;
   /**
    * A peer's report that this node lost data. `dataLosses` is the node's count of disk replacements at that time.
-   * In state `heard`, the node may still forget the report in a crash. Once the node responds to a later request, it
-   * must have persisted the report, as it must persist a vote before responding, and the state becomes `promised`.
+   * - `heard`: the node has received the report, but may still forget it in a crash.
+   * - `promised`: the node has responded to a later request, so it must have persisted the report, like a vote.
    */
   #lossReport: { readonly reporterId: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' } | undefined;
   #knewOfLossAtLastPoll = false;
@@ -61,7 +61,7 @@ export class LostDataCheck implements Tap {
     };
   }
 
-  /** Call this periodically while the node runs unpaused. A node has one full period to step down after a report. */
+  /** Call this periodically while the node runs unpaused. After a report, it must step down by the second call. */
   checkStatus({ role, isOutdated }: ServiceStatus): void {
     if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
     if (this.#knewOfLossAtLastPoll && role !== 'follower')

@@ -22,7 +22,6 @@ export class NodeCheck implements Tap {
   readonly #fail: ReportViolation;
   /** What the node has on disk. Undefined before its first start. */
   durable: DurableState | undefined;
-  /** How many requests the node has received from leaders. */
   leaderRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
@@ -62,7 +61,7 @@ export class NodeCheck implements Tap {
     // If the node stopped during a snapshot's installation and has that snapshot now, the old log need not survive.
     if (snapshot !== undefined && current.hasEntry(snapshot)) return;
     const lastRequiredEntry = previous.getPosition(Math.min(previous.lastIndex, truncateFrom - 1));
-    // A node may truncate a durable entry at startup only if it records the entry's index in `abstainThrough`.
+    // A node may drop a durable entry at startup only if it records the loss in `abstainThrough`, to restrict its vote.
     const abstainIndex = current.hardState.abstainThrough;
     if (!current.hasEntry(lastRequiredEntry)) this.#lastPositionBeforeTruncation = lastRequiredEntry;
     if (
@@ -125,6 +124,7 @@ export class NodeCheck implements Tap {
   checkStatus({ term, role, isOutdated, configuration }: ServiceStatus): void {
     const { current: highestTerm, atLastCheck: highestTermAtLastCheck } = this.#highestResponseTerm;
     this.#highestResponseTerm.atLastCheck = highestTerm;
+    // The node may not yet have processed a response that arrived since the last check.
     if (term < highestTermAtLastCheck)
       this.#fail('terms', `stays in term ${term} after a response of term ${highestTermAtLastCheck}`);
     const { pendingWrite, latestConfiguration: loggedConfiguration, hardState } = this.#requiredDurable;
@@ -183,7 +183,7 @@ export class NodeCheck implements Tap {
     );
   }
 
-  /** Whether the disk has a later term, or has `term` with a vote for `candidate`. Null checks only the term. */
+  /** Whether the disk has a later term, or has `term` and a vote for `candidate` (any or no vote, if that is null). */
   #isVoteDurable(term: number, candidate: NodeId | null): boolean {
     const { currentTerm, votedFor } = this.#requiredDurable.hardState;
     return currentTerm > term || (currentTerm === term && (candidate === null || votedFor === candidate));

@@ -14,12 +14,12 @@ export class RequestCheck {
     this.#fail = fail;
   }
 
-  /** Registers a command that a client is about to send and that no other request duplicates. */
+  /** Tracks a command that a client is about to send. No other request may have the same text. */
   trackUnique(command: Uint8Array): void {
     this.#statusByCommand.set(decodeUtf8(command), 'sent');
   }
 
-  /** Call it once for each index. */
+  /** Must be called only once for each index, although every node applies the entry. */
   onApplied(applied: AppliedCommand): void {
     const { index, command } = applied;
     const text = decodeUtf8(command);

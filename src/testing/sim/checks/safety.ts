@@ -104,8 +104,7 @@ export class SafetyChecks {
       if (status === undefined) continue;
       this.getNodeCheck(node).checkStatus(status);
       this.getLostDataCheck(node).checkStatus(status);
-      // The feature level (the version of the rules for applying entries) may rise only if all stable members support
-      // it.
+      // The feature level may rise only if all stable members support it. A simulated release's number is its level.
       const { level = 0 } = status;
       const tooOldNode =
         level > this.#highestLevel

@@ -31,7 +31,7 @@ export class StoreModel {
   /** Applies a command to the model and checks the node's response. Call it once for each index, in order. */
   apply({ index, command: bytes, response, level }: AppliedCommand, nowMs: number): void {
     const result = JSON.parse(decodeUtf8(response));
-    // A command has no effect until the cluster has been upgraded to a feature level that supports it.
+    // A command has no effect if the cluster's feature level (`level`) is too low for it.
     if (level < getSimCommandLevel(bytes)) return;
     if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);

@@ -11,7 +11,7 @@ interface TermRecord {
   readonly votes: Map<NodeId, NodeId>;
   /** The highest index that each follower has acknowledged. */
   readonly matchIndexes: Map<NodeId, number>;
-  /** The configuration that the leader started with and those that it appended, by log index. */
+  /** The configurations of the term, by log index: the one at the election, and those that the leader appended. */
   readonly configurations: Map<number, LoggedConfiguration>;
   /** The leader of the term, and the index of its first entry in that term. */
   leader?: { readonly id: NodeId; readonly firstIndex: number };
@@ -39,7 +39,7 @@ export class TermCheck {
     votes.set(voter, candidate);
   }
 
-  /** Forgets the self-votes of a node that lost its data. Only that node counted them, so it may vote again. */
+  /** Forgets the self-votes of a node that lost its data. No peer counted them, so voting again is safe. */
   onDataLoss(id: NodeId): void {
     for (const { votes } of this.#terms.values()) if (votes.get(id) === id) votes.delete(id);
   }
@@ -109,7 +109,7 @@ export class TermCheck {
         this.#fail('Leader Completeness', `node${id} leads term ${term} without the committed entry ${index}`);
   }
 
-  /** Whether the selected nodes are a quorum of the configuration in effect at `index`, or of any later one. */
+  /** Whether the nodes that pass `isCounted` are a quorum of the configuration at `index`, or of a later one. */
   #isQuorum({ configurations }: TermRecord, index: number, isCounted: (id: NodeId) => boolean): boolean {
     const oldestConfigurationIndex = Math.max(
       ...[...configurations.keys()].filter((configurationIndex) => configurationIndex <= index),

@@ -14,7 +14,7 @@ import { serveRequest } from './forward.ts';
 
 /** Sends concurrent calls to one node, through the production code that batches and serves them. */
 export class SimBatch {
-  /** The batch's first sequence number. Its commands acknowledge only the responses to commands before it. */
+  /** The batch's first sequence number. The cluster may discard its cached responses only below this number. */
   readonly acknowledgedBelow: number;
   readonly #batcher: CallBatcher;
   readonly #timeoutMs: number;

@@ -26,6 +26,7 @@ export class SimCoordinator extends Coordinator {
   }
 
   query(query: Uint8Array, { delayMs = 0 }: KvCallOptions = {}): Promise<Uint8Array> {
+    // `delayMs` is how long the node may hold back its response to a long poll.
     return this.#send((server) => server.query(query, 'linearizable'), TIMEOUT_MS + delayMs);
   }
 

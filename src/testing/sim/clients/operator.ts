@@ -43,7 +43,7 @@ export class SimOperator {
   #joiningNodes: SimNode[] = [];
   readonly #stoppedSinceMs = new Map<SimNode, number>();
   #nextRequestAtMs = 0;
-  /** The log index of `members`. A target counts as reached only at a higher index: a deposed leader may be stale. */
+  /** The log index of `members`. A deposed leader may report an older configuration, which must not count as new. */
   #configurationIndex = 0;
 
   constructor(cluster: SimCluster, log: (text: string) => void) {
@@ -124,7 +124,7 @@ export class SimOperator {
     const oldReleaseNode = this.activeNodes.find(({ release }) => release !== NEXT_RELEASE);
     if (leader === undefined) return false;
     if (oldReleaseNode !== undefined) this.#upgrade(oldReleaseNode);
-    // Ignore a rejection: a node may still be starting.
+    // `finishUpgrade` raises the level. It may be rejected while a node is still starting.
     else leader.server?.finishUpgrade().catch(() => {});
     return getNodeStatus(leader)?.level === NEXT_RELEASE;
   }

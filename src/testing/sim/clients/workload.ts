@@ -108,13 +108,13 @@ export class SimClient {
   /** Returns whether the read succeeded. */
   async #read(key: string, batch?: SimBatch): Promise<boolean> {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
-    const checkRead = this.#options.checks.beginRead();
+    const checkLeaderWasConfirmed = this.#options.checks.beginRead();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
     const response = await (
       batch?.query(query) ?? this.#request((server) => server.query(query, 'linearizable'))
     ).catch(classifyFailure);
     if (typeof response === 'string') return false;
-    checkRead();
+    checkLeaderWasConfirmed();
     const { value = null } = JSON.parse(decodeUtf8(response));
     recordOutcome({ type: 'read', value });
     this.#lastReadValues.set(key, value);
@@ -125,7 +125,7 @@ export class SimClient {
   async #write(key: string, action: Exclude<Action, { type: 'get' }>, batch?: SimBatch): Promise<void> {
     const { cluster, history } = this.#options;
     const { type, ...fields } = action;
-    // `set` is the next release's synonym for `put`. Clients try it as soon as any node runs that release.
+    // In a simulated upgrade, the next release adds `set`, a synonym for `put`. Try it once any node runs that release.
     const usesSetOp =
       type === 'put' && this.#valueCount % 2 === 0 && cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
     const recordOutcome = history.recordCall(this.#clientNumber, key, action);

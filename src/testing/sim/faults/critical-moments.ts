@@ -2,7 +2,7 @@ import { collectLoggedConfigurations } from '../checks/durable-state.ts';
 import type { SimNode } from '../node.ts';
 import type { PersistBatch, Tap } from '../taps.ts';
 
-/** Points in a node's work at which a fault does the most harm. They are too brief to be hit at random. */
+/** The moments at which a fault harms a node most, with their descriptions. Random timing would rarely hit them. */
 export const CRITICAL_MOMENTS = {
   heartbeat: 'while it leads',
   vote: 'between a vote and its disk',

@@ -1,5 +1,5 @@
-// Faults that destroy or roll back a node's data. A witness is a peer that remembers a later commit index of the
-// node, and so can detect the rollback. Each fault derives its choices from one `random` integer.
+// Faults that destroy or roll back a node's data. A witness is a peer that saw the node commit beyond the end of its
+// rolled-back log, and so can detect the rollback. Each fault derives its choices from one `random` integer.
 
 import { LOG_DIRECTORY } from '../../../raft/storage/layout.ts';
 import { readRememberedCommitIndex } from '../clients/operator.ts';
@@ -53,8 +53,8 @@ export const DATA_FAULTS = {
 
 /** Data losses combined with the circumstances that make them hardest to detect. */
 export const DATA_SCENARIO_FAULTS = {
-  // Rolls a node back, and for a while keeps it from connecting to the witnesses. Skips a node that imitates release
-  // 0.2.0 (`hasOldDataLossRules`).
+  // Rolls a node back, and for a while keeps it from connecting to the witnesses. Skips a node that follows the
+  // data-loss rules of release 0.2.0.
   'hidden-copy': {
     description: 'will come back with the disk that it has now, and those who know will refuse its connections',
     isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
@@ -88,6 +88,7 @@ export const DATA_SCENARIO_FAULTS = {
     isPossible: (injector, node) => injector.edgeCaseClient.usesKvStore && mayLoseData(injector, node),
     inject: (injector, node, { durationMs, random }) => {
       injector.edgeCaseClient.sendZeros(node);
+      // Crash within 60 ms. `durationMs` serves only as a second random number.
       injector.after(durationMs % 60, () => {
         if (random % 2 === 0 && mayLoseData(injector, node))
           corruptLogTail(injector, node, {
@@ -116,7 +117,7 @@ function restoreOldCopyAfter(
   injector.after(delayMs, () => {
     const others = injector.operator.activeNodes.filter((each) => each !== node);
     const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
-    // A node that imitates release 0.2.0 keeps voting after it is told of its rollback, so all peers must know of it.
+    // Under the rules of release 0.2.0, a node keeps voting after it learns of its rollback, so all peers must know.
     const witnessesNeeded = node.hasOldDataLossRules ? others.length : 1;
     if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipeCount !== diskWipeCount)
       return;

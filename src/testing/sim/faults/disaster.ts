@@ -129,7 +129,6 @@ class RecoveryTrial {
         disaster.disks[i],
         'the disk of a node',
       );
-      // `damageDisk` only replaces the node's files with the given ones.
       this.#cluster.damageDisk(node, files);
       node.isInitialMember = isInitialMember;
       node.diskWipeCount = diskWipeCount;
@@ -140,7 +139,7 @@ class RecoveryTrial {
 
   /**
    * Restarts the survivors, and checks that they accept a write if and only if the plan calls them a majority.
-   * Otherwise the plan could send an operator into a needless recovery.
+   * A plan that overlooks a majority would make an operator force a needless recovery.
    */
   async checkRestart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
@@ -201,7 +200,7 @@ class RecoveryTrial {
         () => {
           hasSucceeded = true;
         },
-        classifyFailure,
+        classifyFailure, // Ignores expected failures, and rethrows the others.
       );
       return hasSucceeded;
     });

@@ -50,8 +50,8 @@ export class FaultInjector {
     this.edgeCaseClient = client;
     this.healthyNetwork = cluster.network;
     // If a node runs on an old copy of its disk, only its `witnesses`, the peers that saw its later data, can detect
-    // the rollback. Safety is not guaranteed if it forms a majority without them (docs/GUARANTEES.md). So block its
-    // links to all other peers until it has learned of its data loss.
+    // the rollback. Safety is not guaranteed if the node forms a majority without them (docs/GUARANTEES.md), so block
+    // its links to all other peers until it has learned of its data loss.
     const isHiddenFromPeer: LinkBlocker = (rolledBackNode, peer) =>
       rolledBackNode.witnesses?.includes(peer) === false && rolledBackNode !== peer && !knowsOfDataLoss(rolledBackNode);
     cluster.isLinkBlocked = (from, to) =>
@@ -93,9 +93,9 @@ export class FaultInjector {
 
   /** Starts a stopped node after `delayMs`, unless something else has restarted it by then. */
   restartAfter(delayMs: number, node: SimNode): void {
-    const { generation } = node;
+    const processGeneration = node.generation;
     this.after(delayMs, () => {
-      if (node.generation === generation) this.cluster.start(node);
+      if (node.generation === processGeneration) this.cluster.start(node);
     });
   }
 

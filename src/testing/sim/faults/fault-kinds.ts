@@ -165,7 +165,6 @@ export const BASIC_FAULTS = {
       node.wallOffsetMs += (random % 7_200_000) - 3_600_000;
     },
   },
-  // Transfers leadership to the node, or away from it if it is the leader.
   transfer: {
     description: 'shall lead',
     isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
@@ -179,7 +178,7 @@ export const BASIC_FAULTS = {
   ...DATA_FAULTS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** The faults of runs that simulate an upgrade, which is finished when the cluster switches to the new rules. */
+/** The faults of runs that simulate an upgrade. To finish an upgrade is to raise the cluster's feature level. */
 export const UPGRADE_FAULTS = {
   'other-release': {
     description: 'restarts with the other release',
@@ -214,19 +213,19 @@ export const UPGRADE_FAULTS = {
 
 /**
  * Rare faults, and sequences that single faults almost never produce by chance. If a run includes one of these kinds,
- * it injects that kind repeatedly. They are drawn after the groups above, so a new kind leaves most seeds unchanged.
+ * it injects that kind repeatedly. A plan draws them after the groups above, so a new kind affects few seeds.
  */
 export const SCENARIO_FAULTS = {
   flood: {
     description: 'is cut off, and gets many commands that it cannot commit',
-    // The fault waits until a node reaches this point in its work, and then hits that node.
+    // The fault waits for the next node that sends a heartbeat, so it hits a leader.
     moment: 'heartbeat',
     inject: (injector, node, { durationMs, random }) => {
       const { cluster, edgeCaseClient } = injector;
       const count = 20 + (random % 200);
       injector.blockLinksFor(2_500 + durationMs, (from, to) => from === node || to === node);
       edgeCaseClient.flood(node, count);
-      // Send fewer commands to the next leader, so that its snapshots end within the isolated node's uncommitted tail.
+      // The next leader gets fewer commands, so its snapshot index falls among the old leader's uncommitted entries.
       for (let step = 0; step < 6; step++)
         injector.after(1_200 + 200 * step, () =>
           edgeCaseClient.flood(cluster.findLeader() ?? node, Math.ceil(count / 10)),
@@ -256,8 +255,8 @@ export const SCENARIO_FAULTS = {
   },
   'other-rules': {
     description: 'restarts with the other rules for lost data',
-    // Switches whether the node handles data loss as release 0.2.0 does. Not for a node that has lost data, because
-    // only the current rules stop it from voting.
+    // Toggles between the current data-loss rules and those of release 0.2.0. A node that has lost data is exempt,
+    // because only the current rules stop it from voting.
     isPossible: (_, node) => !node.hasLostData,
     inject: (injector, node, { durationMs }) => {
       node.hasOldDataLossRules = !node.hasOldDataLossRules;
@@ -271,8 +270,8 @@ export const SCENARIO_FAULTS = {
  * include that kind.
  */
 export const INDEPENDENT_FAULTS = {
-  // The old voters get the configuration that removes them, but cannot commit it. The remaining node still needs
-  // their votes, and its log is behind theirs, so only a removed node can become leader (dissertation 4.2.2).
+  // The old voters get the configuration that removes them, but cannot commit it without the sole remaining member.
+  // That member needs their votes but has a shorter log, so only a removed node can lead (dissertation 4.2.2).
   successor: {
     description: 'shall be the only member, and is cut off just before the change ends',
     isPossible: ({ cluster, operator }, node) =>

@@ -17,7 +17,7 @@ export interface PlannedFault {
   /** The simulated time, since the start of the run, at which the fault is due. */
   readonly atMs: number;
   readonly durationMs: number;
-  /** If set, the fault hits the first node that reaches this point after `atMs`, such as just after a vote. */
+  /** If set, the fault waits from `atMs` until a node is at this moment (such as a vote), and hits that node. */
   readonly moment: CriticalMoment | undefined;
   /** A random number that selects the target member or, with a `moment`, a short delay after that moment. */
   readonly targetRandom: number;

@@ -43,7 +43,7 @@ export function sendToNode<T>(
   });
 }
 
-/** Returns a function that picks a client's next node. It sticks with one for a while, even a deposed leader. */
+/** Returns a function that picks a client's next node. A client keeps its node for a while, even a deposed leader. */
 export function createNodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | undefined {
   const leaderProbability = pickRandom(prng, [0.3, 0.9, 1]);
   const switchProbability = pickRandom(prng, [0.1, 0.3, 0.6]);

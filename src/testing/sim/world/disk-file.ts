@@ -131,7 +131,6 @@ function applyFileChange(change: FileChange, content: GrowableBytes): void {
   else content.write(change.position, change.bytes);
 }
 
-/** Applies the part of a change that falls into one sector. */
 function applyToSector(change: FileChange, sector: Uint8Array, sectorOffset: number): void {
   if (change.type === 'truncate') {
     if (change.size < sectorOffset + SECTOR_BYTES) sector.fill(0, Math.max(0, change.size - sectorOffset));

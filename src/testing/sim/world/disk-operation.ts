@@ -34,7 +34,7 @@ export interface OperationSteps<T> {
   readonly getGrowthBytes?: () => number;
 }
 
-/** The interface through which a `MountedDisk` uses the simulated disk. */
+/** The simulated disk as a `MountedDisk` uses it. After a crash, operations with the old `mountId` fail. */
 export interface DiskDevice {
   /** Runs `steps.effect`, waits for the simulated delay, then runs `steps.finish`. */
   runOperation<T>(mountId: number, operation: DiskOperation, steps: OperationSteps<T>): Promise<T>;

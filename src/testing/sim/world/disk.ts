@@ -79,7 +79,7 @@ export class FakeDisk implements DiskDevice {
     return new MountedDisk(this, this.#currentMountId);
   }
 
-  /** Drops, tears or reorders everything that was not synced. Existing mounts and open files fail from now on. */
+  /** Randomly drops, tears or reorders unsynced writes. Existing mounts and open files fail from now on. */
   powerLoss(): void {
     this.#invalidateMounts();
     this.#root.losePower(this.#prng);

@@ -9,8 +9,8 @@ import type { DiskDevice, DiskOperationKind, OperationSteps } from './disk-opera
 
 /**
  * One process's view of a simulated disk. All its operations fail after a power loss or the death of that process.
- * Each operation has an `effect` on the page cache when it starts, and may have a `finish` step that makes changes
- * durable when it completes.
+ * An operation's `effect` step changes the page cache when the operation starts. Its optional `finish` step makes
+ * changes durable when it completes.
  */
 export class MountedDisk implements Disk {
   readonly #device: DiskDevice;

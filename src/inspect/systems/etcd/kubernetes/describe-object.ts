@@ -17,9 +17,9 @@ const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
 export interface KubernetesObject {
   readonly kind: string;
-  /** The fields that people look for first, such as image, phase and replicas. For JSON, all fields outside the metadata. */
+  /** The main fields, such as image, phase and replicas. For an object stored as JSON, all but the metadata. */
   readonly summaryFields: ReadonlyMap<string, string>;
-  /** All values by dotted path, except `managedFields`. For JSON, only the metadata, because the rest is in `summaryFields`. */
+  /** All values by dotted path, except `managedFields`. For an object stored as JSON, only the metadata. */
   readonly valuesByPath: ReadonlyMap<string, string>;
 }
 
@@ -72,7 +72,7 @@ function listDifferences(before: ReadonlyMap<string, string>, after: ReadonlyMap
   });
 }
 
-/** Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Returns undefined if it is not a Kubernetes object. */
+/** Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Undefined if it is not a Kubernetes object. */
 export function summarizeKubernetesValue(value: Uint8Array): string | undefined {
   const object = decodeKubernetesObject(value);
   return object && summarizeKubernetesObject(object);
@@ -85,7 +85,7 @@ export function summarizeKubernetesObject({ kind, summaryFields }: KubernetesObj
 /** Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other values. */
 export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
-  // Decode only the type, which comes first, because most values are of other kinds.
+  // Read `kind` before decoding the whole object, because most values are neither a Lease nor an Event.
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
   const typeMeta = envelope.readFieldNumber() === 1 ? envelope.readMessage() : undefined;
   // Skip `apiVersion` (field 1) to reach `kind`.

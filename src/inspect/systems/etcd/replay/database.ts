@@ -37,7 +37,6 @@ export interface EtcdDatabaseReport extends StateReport {
   readonly members: readonly ForeignMember[];
 }
 
-/** The result of walking all pages of the database. */
 interface DatabaseContents {
   readonly boltMeta: BoltMeta | undefined;
   readonly problems: readonly string[];
@@ -50,7 +49,7 @@ interface DatabaseContents {
 export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseReport> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
-  // etcd maps the file into memory, where a truncated last page is padded with zeros.
+  // Read as etcd does: it maps the file into memory, which pads a truncated last page with zeros.
   let contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
   let isBeingWritten = yield* wasModifiedDuringRead(contents);
   for (let rereads = 0; isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX; rereads++) {
@@ -130,7 +129,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   return { boltMeta: database?.meta, problems, revisions, consistentIndex, members };
 }
 
-/** Whether etcd committed a transaction since `boltMeta` was read, and so may have reused pages that were read. */
+/** Whether etcd has committed a transaction since the read began. If so, it may have overwritten pages meanwhile. */
 function* wasModifiedDuringRead({ boltMeta }: DatabaseContents): ReadSteps<boolean> {
   return (yield* readBoltMeta())?.transactionId !== boltMeta?.transactionId;
 }

@@ -28,7 +28,7 @@ import { EtcdReplay } from './replay.ts';
 /** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
 export class EtcdEffectReplay implements ForeignReplay {
   readonly #replay: EtcdReplay;
-  readonly #origins = new RequestOrigins();
+  readonly #requestOrigins = new RequestOrigins();
   readonly #clock = new EtcdClock();
   readonly #needsValue: (key: BinaryKey) => boolean;
 
@@ -56,15 +56,15 @@ export class EtcdEffectReplay implements ForeignReplay {
     const request = decodeEtcdRequest(command);
     const changedMember =
       request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
-    if (changedMember !== undefined) this.#origins.addMember(changedMember);
+    if (changedMember !== undefined) this.#requestOrigins.addMember(changedMember);
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
     const { header } = request;
     const { changes, refusal, revokedLease } = this.#replay.apply(request);
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
-    const receivingMemberName = this.#origins.findMemberName(header.id);
+    const receivingMemberName = this.#requestOrigins.findMemberName(header.id);
     return {
-      // A change with `coversKey` is a range delete. Keep it, because it may remove a key whose value is needed.
+      // Keep every range delete (a change with `coversKey`), because it may remove a key whose value is needed.
       changes: changes
         .filter(({ key, coversKey }) => coversKey !== undefined || this.#needsValue(key))
         .map((change) => toForeignChange(change, reasonSuffix)),

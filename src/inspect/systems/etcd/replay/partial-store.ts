@@ -10,8 +10,8 @@ const DELETED_RANGES_MAX = 1_000;
 /**
  * A key store for an etcd log whose first entries are missing.
  *
- * Nothing is known about a key until an entry names it. However, if a transaction's condition expects a key to have
- * some revision, the client must have read that revision. So the condition holds unless the key changed after the read.
+ * Nothing is known about a key until an entry names it. But a client that tests for a key's revision has read that
+ * revision earlier. So such a condition counts as true, unless the log shows that the key has changed since.
  *
  * The revision that a change creates is unknown, so a key's `modRevision` holds a lower bound: the revision that the
  * key had before its last change.
@@ -52,8 +52,8 @@ export class PartialKeyStore extends KeyStore {
   }
 
   override evaluateCondition(condition: Compare): Certainty {
-    // An `end` of `EMPTY_KEY` means that the condition tests a single key.
     const { key, end, target, operator, value } = condition;
+    // Only a condition on a single key can be evaluated: a range may contain unseen keys.
     if (end !== EMPTY_KEY) return 'unknown';
     const exists = this.has(key);
     if (exists === false) return super.evaluateCondition(condition);
@@ -132,7 +132,7 @@ export class PartialKeyStore extends KeyStore {
     const exists = this.has(key);
     const item = this.get(key);
     const expectedRevision = this.#expectedRevisions.get(key);
-    // Even if the key's last change was only assumed, it took place if this request expects a newer revision.
+    // A client that expects a newer revision has seen the key's last change. That confirms an assumed change.
     const isConfirmed = expectedRevision !== undefined && (item?.modRevision ?? 0) > 0;
     const isKnown = exists === true || isConfirmed;
     const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;

@@ -14,7 +14,7 @@ export interface EtcdApplyResult {
 /** The operations that a request executes, with nested transactions flattened. */
 interface ChosenBranch {
   readonly operations: readonly Operation[];
-  /** If any condition depends on entries that the log no longer has: `assumed` (probably true) or `unknown`. */
+  /** A boolean or, if a condition depends on entries that the log no longer has, `assumed` (likely) or `unknown`. */
   readonly conditionsHold: Certainty;
   /** The operations that ran instead if an assumed condition was in fact false. */
   readonly fallbackOperations?: readonly Operation[];
@@ -25,11 +25,11 @@ interface Precondition {
   readonly isMet: Certainty;
   /** Why the request is refused if the precondition is not met. */
   readonly refusal: string;
-  /** The precondition as a clause, such as `the key existed`. Reported as an assumption if the log cannot confirm it. */
+  /** The precondition as a clause, such as `the key existed`. It is reported if the log cannot confirm it. */
   readonly assumption: string;
 }
 
-/** The AND of several conditions is the first of these values that any condition has, or true if none has one. */
+/** In an AND of conditions, false overrides `unknown`, which overrides `assumed`, which overrides true. */
 const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed'];
 
 const CONDITION_ASSUMPTION = 'its condition held';
@@ -170,7 +170,7 @@ export class EtcdReplay {
     );
   }
 
-  /** Applies a request by its field: compaction (7), lease grant (8), lease revocation (9), alarm (10), or auth. */
+  /** Dispatches on the protobuf field: compaction (7), lease grant (8), lease revocation (9), alarm (10), or auth. */
   #applyNonKeyRequest({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
     if (request === undefined) return NO_CHANGES;

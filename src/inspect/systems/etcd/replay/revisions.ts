@@ -31,7 +31,7 @@ export class RevisionCounter {
     this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeKeyVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
-    // A compaction leaves one record for each key that existed. In later records, version 1 creates a key.
+    // Up to the compacted revision, each key has one record. After it, a key's `version` is 1 when it is created.
     const isDelete = isTombstone(key);
     if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeyCount--;
@@ -44,7 +44,7 @@ export function isTombstone(recordKey: Uint8Array): boolean {
   return recordKey[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
 }
 
-/** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if the message cannot be decoded. */
+/** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if any field is malformed. */
 function decodeKeyVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;

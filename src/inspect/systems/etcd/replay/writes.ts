@@ -127,5 +127,6 @@ class WriteRequestReader {
 
 function readKey(reader: FieldReader): string {
   const bytes = reader.readBytes();
+  // `decodeUtf8` alone would give the same result, but `tryDecodeUtf8` is faster for ASCII.
   return tryDecodeUtf8(bytes) ?? decodeUtf8(bytes);
 }

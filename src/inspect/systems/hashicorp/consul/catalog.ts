@@ -31,7 +31,7 @@ const NODE_HEALTH_CHECK = 'serfhealth';
 /**
  * A model of Consul's sessions and of the nodes, services and checks that they depend on
  * (agent/consul/state/catalog.go, session.go). A method that can fail returns the reason, or undefined on success. A
- * table lookup returns null for no row, and undefined for unknown (the log's start is missing).
+ * table lookup returns null if the row does not exist, and undefined if that is unknown because the log is incomplete.
  */
 export class ConsulCatalog {
   readonly #nodes: Table<CatalogNode>;
@@ -144,9 +144,8 @@ export class ConsulCatalog {
     return undefined;
   }
 
-  /** Restores a session from a snapshot. */
-  restoreSession(fields: MsgpackMap): void {
-    this.#sessions.set(getTextField(fields, 'ID'), decodeSession(fields));
+  restoreSession(snapshotRow: MsgpackMap): void {
+    this.#sessions.set(getTextField(snapshotRow, 'ID'), decodeSession(snapshotRow));
   }
 
   invalidateSession(id: string, reason: string): void {

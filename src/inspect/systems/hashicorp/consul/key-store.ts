@@ -28,7 +28,7 @@ export interface KeyEvent {
   readonly cause?: string | undefined;
   /** Set for a lock or unlock that may have failed: the log does not show who held the lock. */
   readonly isLockUncertain?: boolean;
-  /** Set only for a `delete-tree`: tests whether the delete covers a key whose state is unknown to the replay. */
+  /** Set only for a `delete-tree` if the log's start is missing. Tests whether it deleted a key that was never seen. */
   readonly isInDeletedRange?: (key: string) => boolean;
   /** An assumption behind the change that the log cannot confirm, such as `its condition held`. */
   readonly assumption?: string;
@@ -187,14 +187,17 @@ export class ConsulKeyStore {
     };
   }
 
-  /** Returns a key's item. An item with `isAssumed` becomes unknown, unless its `modifyIndex` is `expectedIndex`. */
+  /**
+   * Returns a key's item. A client takes `expectedIndex` from a read, so a match with `modifyIndex` confirms an assumed
+   * write (`isAssumed`). Without a match, the assumed item becomes unknown.
+   */
   #confirmOrForget(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
     if (item?.isAssumed === true && item.modifyIndex !== expectedIndex) this.#store(key, undefined);
     return this.#items.get(key);
   }
 
-  /** Writes a key unless it would stay the same, in which case Consul does not touch it. */
+  /** Writes a key. Like Consul, it skips a write that changes nothing, so that `modifyIndex` stays the same. */
   #put(key: string, after: ConsulItem, details: Pick<KeyEvent, 'cause' | 'isLockUncertain'> = {}): void {
     const before = this.#items.get(key);
     if (!before || !isSameItem(before, after)) this.#recordChange({ key, before, after, ...details });

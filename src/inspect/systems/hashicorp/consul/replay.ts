@@ -11,7 +11,7 @@ import { ConsulCatalog, type ConsulSession } from './catalog.ts';
 import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
 
-/** The message types that change keys, sessions or the catalog. A snapshot uses the same types for its rows. */
+/** Message types that change keys, sessions or the catalog (nodes, services, checks). Snapshot rows use them too. */
 const REGISTER_TYPE = 0;
 const DEREGISTER_TYPE = 1;
 const KV_TYPE = 2;
@@ -98,7 +98,7 @@ export class ConsulReplay {
     const kvEntry = getMapField(request, 'DirEnt');
     if (kvEntry === undefined) return undefined;
     const session = this.#catalog.getSession(getTextField(kvEntry, 'Session'));
-    // Whether the session exists; undefined if the replay cannot know.
+    // `session` is null if it does not exist, and undefined if the replayed part of the log does not show that.
     const hasSession = session === undefined ? undefined : session !== null;
     const isSessionTracked = (id: string) => this.#catalog.getSession(id) !== undefined;
     return this.#keys.apply(op, kvEntry, { index: this.#currentIndex, hasSession, isSessionTracked });

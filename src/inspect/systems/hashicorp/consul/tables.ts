@@ -51,7 +51,7 @@ export class Table<Row extends object> {
     const wasMarkedUnknown = this.#unknownKeys.has(key);
     this.#journal.record(() => {
       this.#put(key, before);
-      // `#put` marks a key without a row as unknown, but a deleted prefix may have shown that the key is absent.
+      // `#put` marks a key without a row as unknown. Undo that mark: a deleted prefix may prove the key absent.
       if (!wasMarkedUnknown) this.#unknownKeys.delete(key);
     });
     // A complete table needs no null rows, because a key without a row does not exist.
@@ -70,8 +70,8 @@ export class Table<Row extends object> {
   }
 
   /**
-   * Marks the unknown rows under a prefix as deleted; the caller must delete the known ones. Returns a test for the
-   * keys of those unknown rows, which is valid until the next change.
+   * Marks the unknown rows under a prefix as deleted; the caller must delete the known ones. The returned function
+   * tells whether a key was one of those unknown rows. It is valid until the table changes again.
    */
   markPrefixDeleted(prefix: string): (key: string) => boolean {
     const earlierPrefixCount = this.#deletedPrefixes.length;

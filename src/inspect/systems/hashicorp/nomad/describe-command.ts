@@ -6,7 +6,7 @@ import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, summarizeMessage } from '../command-summary.ts';
 import { decodeMsgpackCommand, getTextField, getUint64Field } from '../message.ts';
 
-/** Summarizes a Nomad command. Returns undefined if it is from another program. */
+/** Returns undefined if the command is from another program. */
 export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {
   const message = decodeMsgpackCommand(data);
   // `Region` identifies Nomad. `Datacenter` does not, because Consul's messages have it too.

@@ -111,7 +111,7 @@ function* checkVaultDatabase(): ReadSteps<VaultDatabaseReport> {
     const report = yield* readDatabase();
     const wasModifiedDuringRead = !report.ok && (yield* readBoltMeta())?.transactionId !== report.transactionId;
     if (!wasModifiedDuringRead) return report;
-    // A running Vault reuses freed pages, which then look damaged. If it never pauses, assume the file is intact.
+    // A running Vault reuses freed pages, which then look damaged. If it wrote during every read, assume no damage.
     if (rereads === REREADS_MAX) return { ...report, ok: true, problems: [] };
   }
 }

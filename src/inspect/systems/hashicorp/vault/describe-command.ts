@@ -5,10 +5,10 @@ import { type CommandSummary, formatTextOrSize, quote } from '../command-summary
 /** The names of the operations that change a key, by Vault's `op_type`. */
 const WRITE_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
 
-/** The names of the operations that change no key. A transaction logs its reads (`get`) so that they can be verified again. */
+/** The names of the operations that change no key. A transaction logs its reads (`get`), to check for conflicts. */
 const OTHER_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
 
-/** The log verification checkpoint: a one-byte message without operations. */
+/** Vault writes a command of only this byte as a checkpoint for verifying its log. */
 const CHECKPOINT_BYTE = 16;
 
 /** Matches the key prefix of a mount. Each mount of a secrets engine or auth method has its own UUID. */

@@ -10,7 +10,6 @@ import { formatWalSegmentName } from './segment.ts';
 
 export const CATALOG_FILE = 'wal-meta.db';
 
-/** How many times reading may restart because the file changed. */
 const REREADS_MAX = 20;
 
 /** A segment listed in the catalog. The server deletes segment files that are not listed. */
@@ -47,6 +46,7 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
+    // Start over if the server has changed the file during the read.
     if ((yield* readBoltMeta())?.transactionId !== meta.transactionId) continue;
     const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
     const segments = parseSegmentList(values.get('m'));

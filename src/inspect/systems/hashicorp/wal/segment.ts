@@ -16,7 +16,7 @@ import type { FileWindow, ReadSteps } from '../../../../logfmt/window.ts';
 const SEGMENT_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 8;
 const ENTRY_FRAME = 1;
-/** The frame type of a sealed segment's table of entry offsets. The reader only includes it in the checksum. */
+/** The frame type of a sealed segment's table of entry offsets. This reader uses it only for the checksum. */
 const INDEX_FRAME = 2;
 const COMMIT_FRAME = 3;
 

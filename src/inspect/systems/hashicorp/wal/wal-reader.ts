@@ -50,7 +50,7 @@ export class RaftWalReader implements ForeignReader {
 
   *read(file: ForeignFile): ReadSteps<void> {
     const segmentId = parseWalSegmentName(file.name)?.id;
-    // The catalog file lists the log's segments. An unlisted one is left from a crash; the server deletes it at start.
+    // Skip a segment that the catalog file does not list: it is left from a crash, and the server deletes it at start.
     if (
       segmentId !== undefined &&
       this.#loadedCatalog?.segments.some((segment) => BigInt(segment.id) === segmentId) === false
@@ -79,7 +79,7 @@ export class RaftWalReader implements ForeignReader {
       }
       const searchOffset = batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES;
       const nextOffset = yield* findNextBatch(window, searchOffset, dataEndOffset, budget);
-      // The server may have been writing the bad batch. A later batch shows that this write has ended, so reread it.
+      // The bad batch may have been read in mid-write. If a later batch exists, that write has ended, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
       this.#reportDamage({ offset, end: nextOffset ?? window.fileBytes }, file.isLast && nextOffset === undefined);

@@ -18,7 +18,7 @@ export function renderLaneRows(data: PageData): readonly HTMLElement[] {
 
 function renderPeriodBox(data: PageData, [fromMs, toMs, phase, term]: PagePeriod): HTMLElement {
   const text = phase === 'follower' ? '' : PHASE_LABELS[phase].name;
-  // The empty <i> is as high as the box, so text that does not fit beside it wraps out of view.
+  // The empty <i> is a spacer as high as the box. A label that does not fit beside it wraps below it, out of view.
   const box = createHtmlElement(
     'div',
     `period ${phase}`,
@@ -90,7 +90,7 @@ export function renderTicks(data: PageData, countMax: number): readonly HTMLElem
     (_, i) => firstTickMs + i * stepMs,
   );
   return ticks.map((offsetMs) => {
-    // The last tick may have no room for its label.
+    // A label needs 0.75 of the minimum distance between ticks, which the last tick may not have to its right.
     const hasRoomForLabel = (spanMs - offsetMs) * countMax > 0.75 * spanMs;
     const tick = createHtmlElement('span', '', hasRoomForLabel ? formatPageTime(data, offsetMs) : '');
     tick.style.left = toTimelinePercent(data, offsetMs);

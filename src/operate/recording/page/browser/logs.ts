@@ -10,7 +10,7 @@ import { findLastLogStates } from './time-lookup.ts';
 const ENTRIES_SHOWN_MIN = 20;
 
 /**
- * Compares each log with the previous frame's commit index. Against the current one, a healthy node under load would
+ * Compares each log with the previous frame's commit index. The current frame's would make a healthy node under load
  * seem behind, because the newest entries are in flight. `periods` has each node's `[fromMs, toMs, phase, term]`.
  */
 export function renderLogBars(
@@ -29,7 +29,7 @@ export function renderLogBars(
   );
   return data.lanes.map(({ name }, i) => {
     const [logState, phase] = [logStates[i] ?? null, periods[i]?.[2]];
-    // For a node out of service, use the commit index ([2]): its uncommitted entries may be overwritten.
+    // Only a leader's or follower's last index ([1]) counts. Another node's uncommitted entries may be overwritten.
     const lastIndex = logState?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
     const missingCount = Math.max(0, previousCommitIndex - lastIndex);
     const label =

@@ -1,6 +1,6 @@
 // The browser script of the recording page: renders the timeline and controls playback. Times are milliseconds since
-// the start of the recording. A frame is one poll of the cluster, and `moments` are the events that the page lists.
-// A lane is one node's row of the timeline, and consists of periods: `[fromMs, toMs, phase, term]`.
+// the start of the recording. A frame is one poll of the cluster: `[atMs, …]`. A lane is one node's row of the
+// timeline, and consists of periods: `[fromMs, toMs, phase, term]`. `moments` are the events that the page lists.
 
 import type { PageData } from '../page-data.ts';
 import { renderNodeCircle } from './circle.ts';
@@ -37,7 +37,7 @@ const speedSelect = requireElement<HTMLSelectElement>('#speed');
 
 let positionMs = 0;
 /** Identifies what is currently drawn, to skip redundant redraws. */
-let renderedKey = '';
+let lastRenderKey = '';
 let animationId: number | undefined;
 
 const eventLinks = moments.map(({ atMs, text }) => {
@@ -74,9 +74,9 @@ function renderStaticContent(): void {
   requireElement('#writes').append(chart, ...renderInterruptions(data));
   requireElement('#legend').append(...renderLegend());
   const speeds = [1, 2, 5, 10, 30, 60, 300, 1_800];
-  speedSelect.append(...speeds.map((times) => new Option(`${times}×`, String(times))));
+  speedSelect.append(...speeds.map((speed) => new Option(`${speed}×`, String(speed))));
   // Default to the slowest speed that plays the recording within a minute, which is about as long as people watch.
-  speedSelect.value = String(speeds.find((times) => spanMs / times <= 60_000) ?? speeds.at(-1));
+  speedSelect.value = String(speeds.find((speed) => spanMs / speed <= 60_000) ?? speeds.at(-1));
 }
 
 function renderLegend(): readonly HTMLElement[] {
@@ -102,8 +102,8 @@ function showTime(atMs: number): void {
   const periods = findPeriodsAt(data, positionMs);
   const writesText = describeWritesAt(data, positionMs);
   const renderKey = `${framePosition} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
-  if (renderKey === renderedKey) return;
-  renderedKey = renderKey;
+  if (renderKey === lastRenderKey) return;
+  lastRenderKey = renderKey;
   // A frame refers by position to the tables `remarks` (problem texts) and `cuts` (blocked links).
   const [, problemTextId = 0, blockedLinksId = 0] = data.frames[framePosition] ?? [];
   const text = `${writesText} ${data.remarks[problemTextId] ?? ''}`.trim();
@@ -151,6 +151,7 @@ function getSeekTarget(keyName: string): number | undefined {
       return data.frames[framePosition - 1]?.[0] ?? 0;
     case 'ArrowRight':
     case 'ArrowUp':
+      // Between two frames, `framePosition` is already the later one.
       return data.frames[framePosition + (data.frames[framePosition]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs;
     case 'PageDown':
       return positionMs - spanMs / 10;

@@ -3,7 +3,7 @@
 
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 
-/** Returns each node's period at `offsetMs`, or undefined for a node without any. */
+/** Returns each node's period at `offsetMs`, or undefined for a node that has no periods. */
 export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
   return lanes.map(
     ({ periods }) => periods[findFirstPosition(periods, ([, toMs]) => toMs > offsetMs)] ?? periods.at(-1),
@@ -25,7 +25,7 @@ export function findFramePosition({ frames }: PageData, offsetMs: number): numbe
   );
 }
 
-/** Returns each node's last reported `[term, lastIndex, commitIndex]` up to `framePosition`, or null. */
+/** Returns each node's last `[term, lastIndex, commitIndex]` (field 3 of a frame) up to `framePosition`, or null. */
 export function findLastLogStates({ frames, lanes }: PageData, framePosition: number): PageFrame[3] {
   return lanes.map((_, lanePosition) => {
     for (let i = framePosition; i >= 0; i--) {
