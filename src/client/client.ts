@@ -32,13 +32,13 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import { BusyConnections } from './busy-connections.ts';
+import { AdaptiveConnections } from './adaptive-connections.ts';
 import { CallBatcher } from './call-batcher.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
 import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
 import { Coordinator } from './coordination/coordinator.ts';
-import { isOutage, type KvCallOptions } from './coordination/kv-connection.ts';
+import { isTransientClusterError, type KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 import { listKvItems } from './kv-list.ts';
@@ -132,7 +132,7 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #agents: HttpAgents;
   /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
   readonly #longPollAgents: HttpAgents;
-  readonly #adaptiveConnections: BusyConnections;
+  readonly #adaptiveConnections: AdaptiveConnections;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
   /** The surveys in progress, by rounded timeout. */
@@ -161,7 +161,7 @@ class HttpClient extends Coordinator implements RaftClient {
       options.credentials,
       this.#agents.expectedCluster,
     );
-    this.#adaptiveConnections = new BusyConnections(this.#agents, options.credentials);
+    this.#adaptiveConnections = new AdaptiveConnections(this.#agents, options.credentials);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
     const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
     this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
@@ -410,7 +410,7 @@ class HttpClient extends Coordinator implements RaftClient {
     try {
       parseKvResponse(await this.query(encodeKvRequest({ op: 'get', key: 'key' }), options));
     } catch (error) {
-      if (isOutage(error)) throw error;
+      if (isTransientClusterError(error)) throw error;
       throw createWrongMachineError('kv', UNNAMED_MACHINE);
     }
   }

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fetchClusterView, requireKnownNode, requireLeader, toClientOptions } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { isOutage } from '../client/coordination/kv-connection.ts';
+import { isTransientClusterError } from '../client/coordination/kv-connection.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
@@ -71,7 +71,8 @@ export async function requestStopPermit(
       const isDenied = code === 'quorum-at-risk';
       // Retry after an outage, such as an election, even if the caller does not want to wait for a denied stop.
       const retryLimitMs = isDenied ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
-      if ((!isDenied && !isOutage(error)) || performance.now() - startedAtMs >= retryLimitMs) throw error;
+      if ((!isDenied && !isTransientClusterError(error)) || performance.now() - startedAtMs >= retryLimitMs)
+        throw error;
       if (message !== lastReason) onWait?.(message);
       lastReason = message;
       await delay(RETRY_MS, undefined, { signal });

@@ -12,7 +12,7 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
-import { isOutage, type KvCallOptions, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
+import { isTransientClusterError, type KvCallOptions, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
 import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
 import type {
@@ -209,7 +209,11 @@ async function keepKeyRegistered(
         return onChange?.('written');
       }
       reason = result;
-      await sleepOnClock(connection.clock, isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
+      await sleepOnClock(
+        connection.clock,
+        isTransientClusterError(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS,
+        stopSignal,
+      );
     }
   };
   const restoreLoop = (async () => {

@@ -33,7 +33,7 @@ const OUTAGE_CODES: ReadonlySet<RaftErrorCode> = new Set([
 ]);
 
 /** Whether `error` is transient, so that a retry can succeed without an operator's help. */
-export function isOutage(error: unknown): error is RaftError {
+export function isTransientClusterError(error: unknown): error is RaftError {
   return error instanceof RaftError && OUTAGE_CODES.has(error.code);
 }
 

@@ -3,7 +3,7 @@ import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { readInteger, readNumber } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
-import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
+import { isTransientClusterError, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
 import { type LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
 
@@ -95,7 +95,7 @@ export class LockRequest {
   async #pauseOrRethrow(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
     const waitsThroughOutage = this.#options.retriesDuringOutage || this.#contendedLock !== undefined;
-    if (!waitsThroughOutage || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
+    if (!waitsThroughOutage || !isTransientClusterError(error) || this.#getRemainingMs() === 0) throw error;
     await sleepOnClock(this.#connection.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
     if (this.#getRemainingMs() === 0) throw error;
   }

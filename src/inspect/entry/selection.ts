@@ -7,7 +7,7 @@ import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { listSearchableTexts } from './entry-summary.ts';
-import { WHERE_CONTEXT, WhereVariables } from './expression/entry-values.ts';
+import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { decodeEntryPayload, getPayloadTimeMs } from './payload.ts';
 
@@ -64,7 +64,7 @@ export class Selection {
   readonly #untilMs: number;
   readonly #kinds: readonly string[] | undefined;
   readonly #grepPattern: RegExp | undefined;
-  readonly #whereCondition: Expression<WhereVariables> | undefined;
+  readonly #whereCondition: Expression<EntryVariables> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
   readonly #estimatedTimes: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
@@ -72,7 +72,7 @@ export class Selection {
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
-    where: Expression<WhereVariables> | undefined,
+    where: Expression<EntryVariables> | undefined,
     estimatedTimes: LogTimes | undefined,
   ) {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
@@ -93,7 +93,7 @@ export class Selection {
   /** Throws `usage` if a range is empty, or if the regular expression or condition is invalid. */
   static async create(request: SelectionRequest, estimatedTimes?: LogTimes): Promise<Selection> {
     const { where } = request;
-    const condition = where === undefined ? undefined : await Expression.compile<WhereVariables>(where, WHERE_CONTEXT);
+    const condition = where === undefined ? undefined : await Expression.compile<EntryVariables>(where, WHERE_CONTEXT);
     return new Selection(request, condition, estimatedTimes);
   }
 
@@ -112,7 +112,7 @@ export class Selection {
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
     // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
-    const [firstVars, ...otherVars] = WhereVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
+    const [firstVars, ...otherVars] = EntryVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstVars === undefined) return false;
     if (this.#kinds?.includes(firstVars.kind) === false) return false;
     const grep = this.#grepPattern;

@@ -2,7 +2,7 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { WhereVariables } from '../entry/expression/entry-values.ts';
+import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
 import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
@@ -34,7 +34,7 @@ const MACHINE_WHEN_CONTEXT: ExpressionContext = {
 };
 
 /** The variables that a `--when` condition can use: an entry, and the key-value state after it. */
-interface ConditionVariables extends Pick<WhereVariables, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
+interface ConditionVariables extends Pick<EntryVariables, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
   readonly state: ReadonlyMap<string, string>;
 }
 
@@ -85,7 +85,7 @@ export async function bisectLog(
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
-  const evaluateAfter = ({ index, term, kind, op, key, value }: WhereVariables) =>
+  const evaluateAfter = ({ index, term, kind, op, key, value }: EntryVariables) =>
     condition.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
   let wasTrue = evaluateWithoutEntry(replay.startPosition.index);
@@ -107,7 +107,7 @@ export async function bisectLog(
         else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;
-      const isTrue = WhereVariables.listPerChangedKey(frame).some(evaluateAfter);
+      const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
         const changes = toBisectChanges(entry, secrets);
@@ -130,14 +130,14 @@ export async function bisectMachineLog(
   if (replay.definedState === undefined)
     throw new RaftError('usage', 'Only a machine from defineMachine has a state that a condition can read.');
   const condition = await Expression.compile(conditionText, MACHINE_WHEN_CONTEXT);
-  const evaluate = ({ index, term, kind, op, text }: Pick<WhereVariables, 'index' | 'term' | 'kind' | 'op' | 'text'>) =>
+  const evaluate = ({ index, term, kind, op, text }: Pick<EntryVariables, 'index' | 'term' | 'kind' | 'op' | 'text'>) =>
     condition.evaluate({ state: toStateView(replay.definedState), index, term, kind, op, text });
   let lastIndex = replay.startIndex;
   const gaps = lastIndex === 0n ? [] : [`A snapshot has replaced the log up to index ${lastIndex}.`];
   const heldBefore = evaluate({ index: lastIndex, term: 0n, kind: '', op: '', text: '' });
   let wasTrue = heldBefore;
   for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
-    const isTrue = evaluate(new WhereVariables(frame));
+    const isTrue = evaluate(new EntryVariables(frame));
     if (isTrue && !wasTrue) return { type: 'found', row: toInspectRow(segmentItem), changes: [], keys: null, gaps };
     wasTrue = isTrue;
     lastIndex = frame.index;

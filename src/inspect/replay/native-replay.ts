@@ -2,7 +2,7 @@
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
-import { WhereVariables } from '../entry/expression/entry-values.ts';
+import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadTimeMs } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -72,7 +72,7 @@ function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockC
 
 function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
   // `op` is the name of the operation, as a `--where` condition sees it.
-  const { op, payload } = new WhereVariables(entry);
+  const { op, payload } = new EntryVariables(entry);
   const timeMs = getPayloadTimeMs(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);
   const caller = findEntryCaller(entry) ?? null;

@@ -1,5 +1,5 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { WhereVariables } from '../entry/expression/entry-values.ts';
+import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import { findPayloadText } from '../entry/payload-text.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -39,7 +39,7 @@ export const EXPORT_COLUMNS = [
 ] as const satisfies readonly (keyof ExportRow)[];
 
 export function toExportRow(entry: LogEntry, segmentName: string): ExportRow {
-  const values = new WhereVariables(entry);
+  const values = new EntryVariables(entry);
   const { payload } = values;
   const timeMs = getPayloadTimeMs(payload);
   const hasOperation = values.op !== '';

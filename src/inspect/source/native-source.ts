@@ -1,7 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { type IndexerOptions, LogIndexer } from '../browse/log-indexer.ts';
-import { WhereVariables } from '../entry/expression/entry-values.ts';
+import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/native-replay.ts';
@@ -96,7 +96,7 @@ function getRepairPath(location: LogLocation): string {
 }
 
 function extractNativeWrites(entry: LogEntry): EntryWrites {
-  const [first, ...transactionOps] = WhereVariables.listPerChangedKey(entry);
+  const [first, ...transactionOps] = EntryVariables.listPerChangedKey(entry);
   const entryValues = requirePresent(first, 'the values of an entry');
   // The statistics skip an empty `op` or `key`. Blanking them makes a transaction one operation with several keys.
   const changes =
@@ -109,7 +109,7 @@ function extractNativeWrites(entry: LogEntry): EntryWrites {
   return { kind: getPayloadKind(entryValues.payload), client: findEntryCaller(entry), changes };
 }
 
-function toKeyWrites({ op, key, writtenValue }: WhereVariables): readonly KeyWrite[] {
+function toKeyWrites({ op, key, writtenValue }: EntryVariables): readonly KeyWrite[] {
   if (op === '') return [];
   if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
   const valueBytesField = writtenValue === null ? {} : { valueBytes: Buffer.byteLength(writtenValue) };

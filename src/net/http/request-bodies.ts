@@ -3,7 +3,7 @@ import { assert } from '../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
-import { createBodyBudgetError, createBodyTooLargeError } from './request-validation.ts';
+import { createBodyTooLargeError, createTooManyBodiesError } from './request-validation.ts';
 import type { Route } from './route.ts';
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
@@ -81,8 +81,8 @@ function collectBody(
     if (isRefused) return;
     receivedBytes += chunk.length;
     if (receivedBytes > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
-    else if (!budget.reserve(request, chunk.length, () => refuse(createBodyBudgetError())))
-      refuse(createBodyBudgetError());
+    else if (!budget.reserve(request, chunk.length, () => refuse(createTooManyBodiesError())))
+      refuse(createTooManyBodiesError());
     else chunks.push(chunk);
   });
   request.once('end', () => {

@@ -23,7 +23,7 @@ export function createBodyTooLargeError({ path, bodyBytesMax }: Route): RaftErro
   return new RaftError('too-large', `${path} takes at most ${bodyBytesMax} bytes.`);
 }
 
-export function createBodyBudgetError(): RaftError {
+export function createTooManyBodiesError(): RaftError {
   return new RaftError('too-many', 'Too many request bodies are in progress. This request was refused.', {
     suggestions: ['Try again soon.'],
   });

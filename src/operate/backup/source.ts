@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ClusterView, fetchClusterView } from '../../client/admin/cluster-view.ts';
-import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
+import { isTransientClusterError, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshotFromServers } from '../../client/fetch-snapshot.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -67,7 +67,7 @@ export class BackupSource {
         return result;
       }
       const failure = pickFailureToReport(result);
-      if (failure.code !== 'compacted' || !result.some(isOutage)) throw failure;
+      if (failure.code !== 'compacted' || !result.some(isTransientClusterError)) throw failure;
       this.#compactedSinceMs ??= performance.now();
       if (performance.now() - this.#compactedSinceMs >= UNREACHABLE_NODE_WAIT_MS) throw failure;
       await delay(OUTAGE_RETRY_MS);

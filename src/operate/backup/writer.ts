@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
+import { isTransientClusterError, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
@@ -220,6 +220,6 @@ function sumCommandBytes(entries: readonly Entry[]): number {
 
 /** A `catch` handler: returns the error if it shows an outage, and rethrows it otherwise. */
 export function returnIfOutage(error: unknown): RaftError {
-  if (isOutage(error)) return error;
+  if (isTransientClusterError(error)) return error;
   throw error;
 }

@@ -20,7 +20,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findRejectedCertificates,
   addressRules.findMovedNodes,
   addressRules.findCopiedNodes,
-  machineRules.findOtherMachines,
+  machineRules.findMismatchedMachines,
   availabilityRules.findUnresponsiveLeader,
   availabilityRules.findMajorityOutOfReach,
   dataRules.findOutdatedMajority,

@@ -190,11 +190,11 @@ export class SimCluster {
     node.dataLosses++;
     node.hasLostData = files.size > 0 || node.isInitialMember;
     node.witnesses = undefined;
-    this.damageDisk(node, files);
+    this.replaceDiskFiles(node, files);
   }
 
   /** Replaces the files of a stopped node, without recording a data loss: the node must detect the damage. */
-  damageDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
+  replaceDiskFiles(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
     node.disk = this.#createDisk(() => node, files);
   }
 

@@ -83,7 +83,7 @@ it('a copy that a new member has found outdated does not elect a removed node, a
   await setVoters(3, 4, 5);
   expect(await put('unknown-to-2')).toHaveProperty('index');
   cluster.replaceDisk(node(3), copy);
-  cluster.damageDisk(node(2), removed);
+  cluster.replaceDiskFiles(node(2), removed);
   await keep(3, 4);
   await keep(2, 3);
 

@@ -61,7 +61,7 @@ describe('a copy whose only witness accepts no connections', () => {
     const { cluster, node, keep } = await restoreNode3();
     await keep(1, 3);
     cluster.powerLoss(node(3));
-    cluster.damageDisk(node(3), new Map([...node(3).disk.copyFiles()].filter(([path]) => path !== 'peers')));
+    cluster.replaceDiskFiles(node(3), new Map([...node(3).disk.copyFiles()].filter(([path]) => path !== 'peers')));
     await keep(2, 3);
 
     expect(cluster.findLeader()).toBeUndefined();
@@ -71,7 +71,7 @@ describe('a copy whose only witness accepts no connections', () => {
     const { cluster, node, put, keep, settle } = await restoreNode3();
     await keep(1, 3);
     cluster.powerLoss(node(1));
-    cluster.damageDisk(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
+    cluster.replaceDiskFiles(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
     node(1).refusesConnections = false;
     await keep(1, 2, 3);
     cluster.powerLoss(cluster.findLeader() === node(1) ? node(2) : node(1));
@@ -90,7 +90,7 @@ it('a copy is found by what it started with, also after it has caught up with a 
   await settle();
   await keep(1, 4, 5);
   cluster.powerLoss(node(1));
-  cluster.damageDisk(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
+  cluster.replaceDiskFiles(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
   cluster.replaceDisk(node(3), copy);
   await keep(1, 3, 4, 5);
   expect(await valueAt(node(3), 'later')).toBe('yes');
@@ -195,7 +195,7 @@ describe('a healthy cluster is not stopped by', () => {
     restart((node) => {
       const files = new Map(node.disk.copyFiles());
       expect(files.delete('peers')).toBe(true);
-      cluster.damageDisk(node, files);
+      cluster.replaceDiskFiles(node, files);
     });
     await put('without a memory');
     const copies = new Map<SimNode, ReadonlyMap<string, Uint8Array>>();

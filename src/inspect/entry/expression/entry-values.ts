@@ -41,7 +41,7 @@ export const WHERE_CONTEXT: ExpressionContext = {
 };
 
 /** The variables of one entry. A variable that does not apply is '' or 0. The command is decoded on first use. */
-export class WhereVariables {
+export class EntryVariables {
   readonly #entry: LogEntry;
   readonly #change: RequestedChange | undefined;
   #payload: AnyPayload | undefined;
@@ -58,15 +58,15 @@ export class WhereVariables {
    * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. For a native
    * transaction, the variables of the entry as a whole come first.
    */
-  static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly WhereVariables[] {
-    const wholeEntryValues = new WhereVariables(entry);
+  static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryVariables[] {
+    const wholeEntryValues = new EntryVariables(entry);
     const changes = (
       entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand())
     ).flatMap((change) => [
       change,
       ...candidateKeys.filter((key) => change.isInDeletedRange?.(key)).map((key) => ({ ...change, key })),
     ]);
-    const changeValues = changes.map((change) => new WhereVariables(entry, change));
+    const changeValues = changes.map((change) => new EntryVariables(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];
   }
 

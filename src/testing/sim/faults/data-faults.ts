@@ -41,7 +41,7 @@ export const DATA_FAULTS = {
     isPossible: mayLoseData,
     inject: (injector, node, { random }) =>
       injector.damageAndRestart(node, () =>
-        injector.cluster.damageDisk(node, flipRandomBit(node.disk.copyFiles(), random)),
+        injector.cluster.replaceDiskFiles(node, flipRandomBit(node.disk.copyFiles(), random)),
       ),
   },
   'last-entry': {
@@ -141,7 +141,7 @@ function corruptLogTail(
     const path = segments.sort().at(-1) ?? '';
     const lastDataOffset = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
     if (lastDataOffset >= 0)
-      injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, lastDataOffset - bytesFromEnd), bit));
+      injector.cluster.replaceDiskFiles(node, flipBit(files, path, Math.max(0, lastDataOffset - bytesFromEnd), bit));
   });
 }
 

@@ -129,7 +129,7 @@ class RecoveryTrial {
         disaster.disks[i],
         'the disk of a node',
       );
-      this.#cluster.damageDisk(node, files);
+      this.#cluster.replaceDiskFiles(node, files);
       node.isInitialMember = isInitialMember;
       node.diskWipeCount = diskWipeCount;
       node.timing = requirePresent(config.timings[i], 'the timing of a node');
@@ -177,7 +177,7 @@ class RecoveryTrial {
       fail(CHECKED_PROPERTY, `the plan gives up committed entries of ${bestSurvivor.name}`);
     await recoverNode(bestSurvivor, bootstrapNode.address, NEW_CLUSTER_ID);
     cluster.id = NEW_CLUSTER_ID;
-    cluster.damageDisk(bootstrapNode, directories.read(bestSurvivor.name));
+    cluster.replaceDiskFiles(bootstrapNode, directories.read(bestSurvivor.name));
     cluster.start(bootstrapNode);
     const voters = [bootstrapNode, ...cluster.nodes.filter((node) => node !== bootstrapNode).slice(0, 1)];
     const operator = new SimOperator(cluster, log);

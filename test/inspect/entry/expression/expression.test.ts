@@ -1,18 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { WHERE_CONTEXT, WhereVariables } from '../../../../src/inspect/entry/expression/entry-values.ts';
+import { EntryVariables, WHERE_CONTEXT } from '../../../../src/inspect/entry/expression/entry-values.ts';
 import { Expression } from '../../../../src/inspect/entry/expression/expression.ts';
 import { RaftError } from '../../../../src/lib/errors.ts';
 import { decodeFrameUnchecked, encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { scaled } from '../../../support/scale.ts';
 import { entriesOf } from '../../entries.ts';
 
-const compile = (text: string) => Expression.compile<WhereVariables>(text, WHERE_CONTEXT);
+const compile = (text: string) => Expression.compile<EntryVariables>(text, WHERE_CONTEXT);
 const frame = decodeFrameUnchecked(encodeFrames(entriesOf([[3, 'put greeting hello']], 7)), 0, 0);
 
 /** Whether a condition holds for one entry: `put greeting hello`, index 7, term 3. */
 async function holds(text: string): Promise<boolean> {
-  return (await compile(text)).evaluate(new WhereVariables(frame));
+  return (await compile(text)).evaluate(new EntryVariables(frame));
 }
 
 /** The message for a condition that is refused, with the lines that point at the place. */
@@ -43,7 +43,7 @@ describe('a condition', () => {
 
   it('may be over the largest uint64', async () => {
     const condition = await compile('index == 18446744073709551615');
-    expect(condition.evaluate(new WhereVariables({ ...frame, index: 2n ** 64n - 1n }))).toBe(true);
+    expect(condition.evaluate(new EntryVariables({ ...frame, index: 2n ** 64n - 1n }))).toBe(true);
   });
 
   it('that is cut short is refused with the place', async () => {

@@ -12,7 +12,7 @@ const REQUESTS_BEFORE_UNDICI = 200;
  * Posts a client's commands and queries. It starts with `node:http`. After many requests it switches to undici, which
  * takes half the CPU time (docs/decisions/0007-node-http-client.md).
  */
-export class BusyConnections {
+export class AdaptiveConnections {
   readonly #agents: HttpAgents;
   readonly #credentials: Credentials | undefined;
   readonly #pools = new Map<string, Pool>();
