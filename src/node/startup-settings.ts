@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import { computeJsonChecksum, encodeJsonFile } from '../logfmt/json-file.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
@@ -42,7 +43,7 @@ export async function readStartupSettings(directory: string): Promise<StartupSet
     // Invalid JSON is reported below, like a wrong checksum.
   }
   throw new RaftError('configuration', `${path} is damaged.`, {
-    suggestions: [`rm ${path}   # then start the node with all its flags again`],
+    suggestions: [`rm ${quoteShellArg(path)}   # then start the node with all its flags again`],
   });
 }
 
