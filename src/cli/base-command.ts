@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Command } from '@oclif/core/command';
 import { ExitError } from '@oclif/core/errors';
 import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
-import { OtherClusterError } from '../client/other-cluster-error.ts';
+import { OtherClusterError } from '../client/transport/other-cluster-error.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';

@@ -8,7 +8,7 @@ import { SESSION_COMMANDS_MAX } from '../lib/limits.ts';
 import { parseSessionId, type SessionId } from '../raft/model/brands.ts';
 import type { SessionPlace } from '../raft/model/session-command.ts';
 import { createCancelledCallError, type Deadline } from './deadline.ts';
-import type { AttemptOutcome, CommandOutcome } from './response-outcome.ts';
+import type { AttemptOutcome, CommandOutcome } from './transport/response-outcome.ts';
 
 const SESSION_ID_BYTES = 16;
 

@@ -32,18 +32,14 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import { AdaptiveConnections } from './adaptive-connections.ts';
-import { CallBatcher } from './call-batcher.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
 import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import { isTransientClusterError, type KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
-import { type PostRequest, postToServer } from './http-request.ts';
 import { listKvItems } from './kv-list.ts';
 import { parseKvResponse } from './kv-response.ts';
-import { LeaderWatchdog } from './leader-watchdog.ts';
 import {
   parseIndexResponse,
   parseTransferResponse,
@@ -54,14 +50,6 @@ import { buildSessionHeaders } from './protocol/command-headers.ts';
 import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import type { ResponseCounts } from './response-counts.ts';
-import {
-  type AttemptOutcome,
-  type CommandOutcome,
-  classifyAdminResult,
-  classifyCommandResult,
-  classifyQueryResult,
-  classifySeriesResult,
-} from './response-outcome.ts';
 import {
   chooseStaleReadServer,
   chooseWriteServer,
@@ -77,6 +65,18 @@ import {
   surveyServers,
   throwIfNotRetryable,
 } from './survey.ts';
+import { AdaptiveConnections } from './transport/adaptive-connections.ts';
+import { CallBatcher } from './transport/call-batcher.ts';
+import { type PostRequest, postToServer } from './transport/http-request.ts';
+import { LeaderWatchdog } from './transport/leader-watchdog.ts';
+import {
+  type AttemptOutcome,
+  type CommandOutcome,
+  classifyAdminResult,
+  classifyCommandResult,
+  classifyQueryResult,
+  classifySeriesResult,
+} from './transport/response-outcome.ts';
 import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;

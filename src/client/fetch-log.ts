@@ -6,8 +6,8 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { logIndex } from '../raft/model/brands.ts';
 import type { LogPage } from '../raft/service.ts';
-import { openStream, type StreamResponse } from './http-stream.ts';
-import { createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
+import { openStream, type StreamResponse } from './transport/http-stream.ts';
+import { createUnexpectedStatusError, createUnreachableError } from './transport/response-outcome.ts';
 
 export interface FetchedLog extends LogPage {
   /** The encoded entries, exactly as received. */

@@ -5,8 +5,6 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
 import type { ClusterAccess } from './fetch-statuses.ts';
-import { openStream } from './http-stream.ts';
-import { classifyReadError, createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 import {
   chooseWriteServer,
   computeResponseCounts,
@@ -15,6 +13,12 @@ import {
   surveyServers,
   throwIfNotRetryable,
 } from './survey.ts';
+import { openStream } from './transport/http-stream.ts';
+import {
+  classifyReadError,
+  createUnexpectedStatusError,
+  createUnreachableError,
+} from './transport/response-outcome.ts';
 
 /** Timeout of a status request. A hung node delays the choice of a server by at most this much. */
 const STATUS_TIMEOUT_MS = 1_000;

@@ -6,8 +6,8 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
-import { sendHttpRequest } from './http-request.ts';
-import { createTlsConnectError } from './response-outcome.ts';
+import { sendHttpRequest } from './transport/http-request.ts';
+import { createTlsConnectError } from './transport/response-outcome.ts';
 
 /** The identity that a node reports over HTTP. A node that is still starting reports only its id. */
 export interface RemoteNodeIdentity {

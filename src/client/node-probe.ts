@@ -7,11 +7,11 @@ import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
-import { sendHttpRequest } from './http-request.ts';
 import { type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-result.ts';
 import type { NodeReport } from './protocol/schema.ts';
-import { classifyProbeFailure } from './response-outcome.ts';
 import { parseNodeStatus } from './survey.ts';
+import { sendHttpRequest } from './transport/http-request.ts';
+import { classifyProbeFailure } from './transport/response-outcome.ts';
 
 /** A generous limit: a typical report is about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;

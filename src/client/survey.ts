@@ -7,17 +7,17 @@ import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
-import { sendHttpRequest } from './http-request.ts';
-import { OtherClusterError } from './other-cluster-error.ts';
 import { findNewestConfigStatus, findNewestLeader } from './protocol/leadership.ts';
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ResponseCounts } from './response-counts.ts';
+import { sendHttpRequest } from './transport/http-request.ts';
+import { OtherClusterError } from './transport/other-cluster-error.ts';
 import {
   classifyProbeFailure,
   createAllDownError,
   createExchangeError,
   createUnexpectedStatusError,
-} from './response-outcome.ts';
+} from './transport/response-outcome.ts';
 
 /** The response of one server to a status request. */
 export type ServerReport =

@@ -9,11 +9,15 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { createDeadlineError } from './deadline.ts';
-import { openStream, type StreamResponse } from './http-stream.ts';
-import { OtherClusterError } from './other-cluster-error.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
-import { createAllDownError, createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 import { fetchServerReport, findReportedMemberUrls } from './survey.ts';
+import { openStream, type StreamResponse } from './transport/http-stream.ts';
+import { OtherClusterError } from './transport/other-cluster-error.ts';
+import {
+  createAllDownError,
+  createUnexpectedStatusError,
+  createUnreachableError,
+} from './transport/response-outcome.ts';
 
 export type WatchTarget =
   | { readonly key: string; readonly prefix?: never }

@@ -2,7 +2,7 @@ import { ClientSession, CommandAttempts } from '../client/client-session.ts';
 import type { CallOptions, QueryOptions } from '../client/client-types.ts';
 import { Deadline, retryUntilDone } from '../client/deadline.ts';
 import type { CallTransport } from '../client/machine-client.ts';
-import { type CommandOutcome, classifyCommandError, classifyReadError } from '../client/response-outcome.ts';
+import { type CommandOutcome, classifyCommandError, classifyReadError } from '../client/transport/response-outcome.ts';
 import { toBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, SESSION_ATTEMPT_TIMEOUT_MS } from '../lib/limits.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { groupIntoSeries } from '../../src/client/command-series.ts';
-import { classifySeriesResult } from '../../src/client/response-outcome.ts';
+import { classifySeriesResult } from '../../src/client/transport/response-outcome.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { RaftErrorCode } from '../../src/lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../../src/lib/limits.ts';

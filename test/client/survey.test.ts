@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { OtherClusterError } from '../../src/client/other-cluster-error.ts';
 import {
   assertOneCluster,
   computeResponseCounts,
   findClientRejection,
   type ServerReport,
 } from '../../src/client/survey.ts';
+import { OtherClusterError } from '../../src/client/transport/other-cluster-error.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { statusOf } from '../cli/statuses.ts';
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { postToServer } from '../../src/client/http-request.ts';
+import { postToServer } from '../../src/client/transport/http-request.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, toBytes } from '../../src/lib/bytes.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
-import type { OtherClusterError } from '../../client/other-cluster-error.ts';
+import type { OtherClusterError } from '../../client/transport/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';

@@ -5,10 +5,10 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { changeMembers, type ProgressRunner } from '../../client/admin/change-members.ts';
 import { type ClusterEndpoints, fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
-import { sendHttpRequest } from '../../client/http-request.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import type { MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
+import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   CLIENT_TIMEOUT_MS,

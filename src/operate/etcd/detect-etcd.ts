@@ -1,7 +1,7 @@
 // Detects which program listens at the given addresses: etcd, one of our own nodes, or Consul, Nomad or Vault.
 
-import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
 import { identifyProgram } from '../../client/node-probe.ts';
+import { HTTP2_ONLY_CODE } from '../../client/transport/http-request.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

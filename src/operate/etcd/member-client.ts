@@ -1,7 +1,7 @@
 import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { sendHttpRequest } from '../../client/http-request.ts';
+import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { lookUpHost } from '../../net/http/dns-lookup.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';

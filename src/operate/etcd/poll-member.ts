@@ -1,5 +1,5 @@
-import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
-import { classifyProbeFailure } from '../../client/response-outcome.ts';
+import { HTTP2_ONLY_CODE } from '../../client/transport/http-request.ts';
+import { classifyProbeFailure } from '../../client/transport/response-outcome.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
-import { sendHttpRequest } from '../../../src/client/http-request.ts';
 import { buildSessionHeaders } from '../../../src/client/protocol/command-headers.ts';
+import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../../src/lib/limits.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { sessionId } from '../../raft/machine/sessions.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
-import { sendHttpRequest } from '../../../src/client/http-request.ts';
+import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';

@@ -1,5 +1,5 @@
-import { CallBatcher } from '../../../client/call-batcher.ts';
 import { parseCommandResponse } from '../../../client/protocol/command-headers.ts';
+import { CallBatcher } from '../../../client/transport/call-batcher.ts';
 import { toBytes } from '../../../lib/bytes.ts';
 import { toRaftError } from '../../../lib/errors.ts';
 import { parseErrorBody } from '../../../net/http/error-body.ts';

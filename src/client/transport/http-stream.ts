@@ -1,9 +1,9 @@
 import { type IncomingMessage, request as openRequest } from 'node:http';
 import { TextDecoder } from 'node:util';
-import { concatBytes } from '../lib/bytes.ts';
-import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { HttpAgents } from '../net/http/agents.ts';
-import { describeTlsError } from '../net/http/tls-problem.ts';
+import { concatBytes } from '../../lib/bytes.ts';
+import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import type { HttpAgents } from '../../net/http/agents.ts';
+import { describeTlsError } from '../../net/http/tls-problem.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { createTlsConnectError } from './response-outcome.ts';
 

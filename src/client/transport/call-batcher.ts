@@ -1,14 +1,14 @@
 // Sends the concurrent calls of a client in one HTTP request. Each call gets the same result as if it were sent alone,
 // so sessions, retries and errors do not depend on batching.
 
-import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { ExchangeResult, FailureCause } from '../net/http/exchange.ts';
-import { HEADERS, PATHS } from '../net/http/paths.ts';
-import type { SessionPlace } from '../raft/model/session-command.ts';
-import type { Clock } from '../raft/ports.ts';
+import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import type { ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import type { SessionPlace } from '../../raft/model/session-command.ts';
+import type { Clock } from '../../raft/ports.ts';
+import { BATCH_CALLS, BATCH_OUTCOMES, type BatchOutcome, SEND_ALONE_STATUS } from '../protocol/call-batch.ts';
+import { buildSessionHeaders } from '../protocol/command-headers.ts';
 import type { PostRequest } from './http-request.ts';
-import { BATCH_CALLS, BATCH_OUTCOMES, type BatchOutcome, SEND_ALONE_STATUS } from './protocol/call-batch.ts';
-import { buildSessionHeaders } from './protocol/command-headers.ts';
 
 /** A command in a session, or a linearizable query. */
 export interface Call {

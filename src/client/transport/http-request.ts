@@ -1,10 +1,10 @@
 import { type ClientRequest, type IncomingMessage, request as openRequest } from 'node:http';
 import { isIP, type Socket } from 'node:net';
-import { concatBytes } from '../lib/bytes.ts';
-import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
-import type { ExchangeRequest, ExchangeResult, FailureCause } from '../net/http/exchange.ts';
-import { describeTlsError } from '../net/http/tls-problem.ts';
+import { concatBytes } from '../../lib/bytes.ts';
+import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import type { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
+import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
+import { describeTlsError } from '../../net/http/tls-problem.ts';
 
 /** Sends one request with `node:http`. The CLI avoids undici, because loading it takes longer than most commands. */
 export function sendHttpRequest(

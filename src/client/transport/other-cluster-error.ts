@@ -1,4 +1,4 @@
-import { RaftError } from '../lib/errors.ts';
+import { RaftError } from '../../lib/errors.ts';
 
 /** Thrown if the node at an address belongs to another cluster. The request had no effect. */
 export class OtherClusterError extends RaftError {

@@ -1,8 +1,8 @@
 import type { Pool } from 'undici';
-import { CLIENT_CONNECTIONS_MAX, RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { HttpAgents } from '../net/http/agents.ts';
-import { type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
-import type { Credentials } from '../net/tls/credentials.ts';
+import { CLIENT_CONNECTIONS_MAX, RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import type { HttpAgents } from '../../net/http/agents.ts';
+import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 
 /** undici needs a few hundred requests to make up for its load time, so a short-lived client never loads it. */
@@ -58,7 +58,7 @@ export class AdaptiveConnections {
 
   async #loadUndici(): Promise<void> {
     // The file may be gone after an upgrade of the package. `node:http` still works then.
-    const poolModule = await import('../net/http/open-pool.ts').catch(() => undefined);
+    const poolModule = await import('../../net/http/open-pool.ts').catch(() => undefined);
     this.#openPool = poolModule && ((server) => poolModule.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials));
   }
 

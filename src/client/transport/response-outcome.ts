@@ -1,16 +1,16 @@
 // Classifies the result of an HTTP request as done, retryable or fatal (thrown), and creates connection errors.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { stripScheme } from '../lib/node-url.ts';
-import { parseErrorBody } from '../net/http/error-body.ts';
-import type { ExchangeResult } from '../net/http/exchange.ts';
-import { classifyTlsError } from '../net/http/tls-problem.ts';
-import type { CommandResult, SeriesResult } from '../raft/service.ts';
+import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { stripScheme } from '../../lib/node-url.ts';
+import { parseErrorBody } from '../../net/http/error-body.ts';
+import type { ExchangeResult } from '../../net/http/exchange.ts';
+import { classifyTlsError } from '../../net/http/tls-problem.ts';
+import type { CommandResult, SeriesResult } from '../../raft/service.ts';
+import { createOutcomeUnknownError, parseCommandResponse, toCommandOutcomeError } from '../protocol/command-headers.ts';
+import { parseCommandsResponse } from '../protocol/command-lines.ts';
+import type { NodeProbeFailure } from '../protocol/probe-result.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { createOutcomeUnknownError, parseCommandResponse, toCommandOutcomeError } from './protocol/command-headers.ts';
-import { parseCommandsResponse } from './protocol/command-lines.ts';
-import type { NodeProbeFailure } from './protocol/probe-result.ts';
 
 /** The outcome of one attempt: `done`, or `again` if the request should be retried. */
 export type AttemptOutcome<T> =
