@@ -9,7 +9,7 @@ export class BackupList extends BaseCommand {
   static override summary = 'Show which times a backup can restore, and which are missing.';
 
   static override description =
-    prose`The times are those of entries, so the last one stands still while nobody writes. To find damaged files, use raft
+    prose`Times are those of log entries, so the latest time does not advance without writes. To find damaged files, use raft
 backup verify. The exit code is 65 if no snapshot is intact.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];

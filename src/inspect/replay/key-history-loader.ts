@@ -14,7 +14,7 @@ export interface KeyAtEntry {
 
 /** The change that an entry made to a key, with the key's previous and next changes. */
 export interface KeyChangeContext {
-  readonly type: 'story';
+  readonly type: 'changes';
   readonly key: string;
   /** The change at the entry. Undefined if the entry did not change the key and no rejected write was recorded. */
   readonly change: KeyChange | undefined;
@@ -26,11 +26,10 @@ export interface KeyChangeContext {
   readonly isReading: boolean;
 }
 
-/** The tags mean: `story`, the key's changes; `reading`, not known yet; `refused`, the replay failed. */
 export type KeyHistoryResult =
   | KeyChangeContext
   | { readonly type: 'reading' }
-  | { readonly type: 'refused'; readonly reason: string };
+  | { readonly type: 'unavailable'; readonly reason: string };
 
 /** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
@@ -187,16 +186,16 @@ class LogPass {
     if (lastLogIndex <= this.#lastLogIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
     const result = this.computeResult(target);
     // Appended entries matter only if the key's next change has not been found yet.
-    return result.type !== 'story' || result.next === undefined;
+    return result.type !== 'changes' || result.next === undefined;
   }
 
   hasReadEnough(result: KeyHistoryResult): boolean {
-    return this.hasEnded || (this.#window.isFull && result.type === 'story' && !result.isReading);
+    return this.hasEnded || (this.#window.isFull && result.type === 'changes' && !result.isReading);
   }
 
   computeResult({ key, index }: KeyAtEntry): KeyHistoryResult {
     if (index > this.lastReadIndex) {
-      if (this.failure !== undefined) return { type: 'refused', reason: describeFailure(this.failure) };
+      if (this.failure !== undefined) return { type: 'unavailable', reason: describeFailure(this.failure) };
       if (!this.hasEnded) {
         this.#window.advanceTarget(index);
         return { type: 'reading' };
@@ -208,7 +207,15 @@ class LogPass {
     );
     const resumedAt = this.#indexesAfterGaps.findLast((each) => each <= index);
     const gapField = resumedAt === undefined ? {} : { resumedAt };
-    return { type: 'story', key, change, previous, next, ...gapField, isReading: next === undefined && !this.hasEnded };
+    return {
+      type: 'changes',
+      key,
+      change,
+      previous,
+      next,
+      ...gapField,
+      isReading: next === undefined && !this.hasEnded,
+    };
   }
 
   /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */

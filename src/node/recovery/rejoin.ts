@@ -202,7 +202,7 @@ export interface RejoiningNode {
   readonly certificate: Credentials | undefined;
 }
 
-/** The only rejection that rejoining cannot resolve: a wrong cluster id, data format, release or state machine. */
+/** Here, `foreign` means a wrong cluster id, data format, release or machine. Rejoining resolves all other rejections. */
 const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
 
 /**

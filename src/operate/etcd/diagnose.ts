@@ -70,5 +70,5 @@ const RULES: readonly EtcdRule[] = [
 /** Returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands. */
 export function diagnoseEtcd(observation: EtcdObservation, etcdctl: EtcdRuleContext['etcdctl']): readonly Problem[] {
   // `isLocal` is false because `raft cluster` cannot start or stop etcd members.
-  return runRules(RULES, (rule, explained) => rule(observation, { explained, etcdctl }), { isLocal: false });
+  return runRules(RULES, (rule, diagnosed) => rule(observation, { diagnosed, etcdctl }), { isLocal: false });
 }

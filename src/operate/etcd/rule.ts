@@ -4,7 +4,7 @@ import type { EtcdMember, EtcdObservation, RunningMember } from './observation.t
 
 export interface EtcdRuleContext {
   /** Members that an earlier rule has reported. Later rules skip them, so that one cause is reported once. */
-  readonly explained: ReadonlySet<ObservedNode>;
+  readonly diagnosed: ReadonlySet<ObservedNode>;
   /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
 }

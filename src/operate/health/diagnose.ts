@@ -56,5 +56,5 @@ const RULES: readonly HealthRule[] = [
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
-  return runRules(RULES, (rule, explained) => rule(observation, explained), context);
+  return runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed), context);
 }

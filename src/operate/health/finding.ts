@@ -7,8 +7,8 @@ import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import { hasProbeFailure, NO_RESPONSE_FAILURES } from './observation.ts';
 import type { Problem } from './overview.ts';
 
-/** Finds one kind of problem. `explained` holds the nodes that earlier rules reported, to avoid duplicate findings. */
-export type HealthRule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
+/** Finds one kind of problem. `diagnosed` holds the nodes that earlier rules reported, to avoid duplicate findings. */
+export type HealthRule = (observation: Observation, diagnosed: ReadonlySet<ObservedNode>) => readonly Finding[];
 
 /** A problem as a rule returns it, before formatting. The best suggestion comes first. */
 export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {

@@ -23,7 +23,7 @@ export interface AddressMove {
 
 /** How to treat a process that does not respond at its address in the configuration. */
 export interface AddressProbeOptions {
-  /** Whether the operator or an election confirms the move. If not, the process may run on a copy of the data. */
+  /** Whether the operator has declared the move, or others have elected the process. If not, it may run on a copy. */
   readonly isMoveConfirmed: boolean;
   /** Called if the process responds at another address, but nothing confirms the move. */
   onUnconfirmedMove(move: AddressMove): void;
@@ -111,7 +111,7 @@ export class MemberAddresses {
   }
 }
 
-/** Returns the moves that the operator has declared (`--moved`), by member. `inForce` lists the current members. */
+/** Returns the moves that the operator has declared (`--moved`), by member. `inForce` has the current members, and `all` also removed ones. */
 export function collectOperatorMoves(
   { all, inForce }: KnownMembers,
   newUrls: ReadonlyMap<NodeId, string> | undefined,

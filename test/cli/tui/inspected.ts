@@ -114,7 +114,7 @@ export class Inspected {
     const { kvState, entryEffect } = this.#shown();
     const answer = entryEffect?.history;
     return (
-      kvState?.type === 'replaying' || answer?.type === 'reading' || (answer?.type === 'story' && answer.isReading)
+      kvState?.type === 'replaying' || answer?.type === 'reading' || (answer?.type === 'changes' && answer.isReading)
     );
   }
 

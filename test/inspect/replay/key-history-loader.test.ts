@@ -25,8 +25,8 @@ class Teller {
   async tell(key: string, index: bigint): Promise<Omit<KeyChangeContext, 'isReading'> | string> {
     for (;;) {
       const answer = this.#stories.query({ key, index });
-      if (answer.type === 'refused') return answer.reason;
-      if (answer.type === 'story' && !answer.isReading) return answer;
+      if (answer.type === 'unavailable') return answer.reason;
+      if (answer.type === 'changes' && !answer.isReading) return answer;
       await new Promise<void>((resolve) => {
         this.#hasNews = resolve;
       });

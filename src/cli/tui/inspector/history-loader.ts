@@ -28,7 +28,7 @@ export interface EntryEffect {
   readonly keyCount: number;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
   readonly mayBeRetry: boolean;
-  /** The key's changes around this entry. The type is `reading` while they load, `refused` if unavailable. */
+  /** The key's changes around this entry. The type is `reading` while they load. */
   readonly history: KeyHistoryResult;
 }
 
@@ -37,7 +37,7 @@ const NO_KEY_EFFECT: EntryEffect = {
   keyPosition: 0,
   keyCount: 0,
   mayBeRetry: false,
-  history: { type: 'refused', reason: 'This row changes no key.' },
+  history: { type: 'unavailable', reason: 'This row changes no key.' },
 };
 
 /**
@@ -51,7 +51,7 @@ export function findChangeJumpTarget(
   if (effect === undefined || effect.history.type === 'reading') return undefined;
   if (pendingJump !== 'next change' && pendingJump !== 'previous change') return undefined;
   const { history } = effect;
-  if (history.type === 'refused') return history.reason;
+  if (history.type === 'unavailable') return history.reason;
   const isNext = pendingJump === 'next change';
   const change = isNext ? history.next : history.previous;
   if (change !== undefined) return BigInt(change.index);

@@ -35,12 +35,12 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
     case 'reading':
       // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
       return { summaryLines: [...keyLabelLines, line(LOADING_TEXT, 'dim'), EMPTY_LINE], diffLines: [] };
-    case 'refused': {
+    case 'unavailable': {
       const reason = wrapToLines(history.reason, columns, 'note');
       return { summaryLines: [...keyLabelLines, ...reason], diffLines: [] };
     }
     // The key's history has been loaded.
-    case 'story': {
+    case 'changes': {
       const { change } = history;
       const summary = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
       const tookEffect = change !== undefined && change.refusal == null;

@@ -1,5 +1,5 @@
 // Health rules for etcd's availability: lost quorum, split brain, down or partitioned members, stale addresses.
-// `explained` holds the members that an earlier rule has reported. A `silent` member accepts connections but hangs.
+// `diagnosed` holds the members that an earlier rule has reported. A `silent` member accepts connections but hangs.
 
 import {
   describeMissingNodes,
@@ -105,10 +105,10 @@ function suggestUpgradeCrashFix({ running }: EtcdObservation): readonly string[]
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export const findMissingMembers: EtcdRule = (observation, { explained }) => {
+export const findMissingMembers: EtcdRule = (observation, { diagnosed }) => {
   const { members, leader } = observation;
   return members
-    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explained.has(member))
+    .filter((member) => !isMemberRunning(member) && member.hasStarted && !diagnosed.has(member))
     .map((member): Finding => {
       if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeProbeFailure([member]);
@@ -153,12 +153,12 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly string[
 }
 
 /** Reports running voters that do not follow the leader or cannot reach it. `isLate` means stale poll data. */
-export const findPartitionedMembers: EtcdRule = (observation, { explained }) => {
+export const findPartitionedMembers: EtcdRule = (observation, { diagnosed }) => {
   const { leader, running } = observation;
   if (leader === null || !isMemberRunning(leader)) return [];
   const { servingVoters } = computeAvailability(observation);
   const partitioned = running.filter(
-    (member) => !member.isLearner && !member.isLate && !explained.has(member) && !servingVoters.includes(member),
+    (member) => !member.isLearner && !member.isLate && !diagnosed.has(member) && !servingVoters.includes(member),
   );
   if (partitioned.length === 0) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
@@ -173,14 +173,14 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
 };
 
 /** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
-export const findDisconnectedFollowers: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, etcdctl }) => {
   const { disconnectedFollowers } = computeAvailability(observation);
   const [first, second] = disconnectedFollowers;
-  if (first === undefined || disconnectedFollowers.some((member) => explained.has(member))) return [];
+  if (first === undefined || disconnectedFollowers.some((member) => diagnosed.has(member))) return [];
   // A single disconnected follower is probably cut off from a member that an earlier rule has reported.
-  if (second === undefined && observation.running.some((member) => explained.has(member))) return [];
+  if (second === undefined && observation.running.some((member) => diagnosed.has(member))) return [];
   const unreachable = findMemberUnreachableByPeers(observation);
-  if (unreachable !== undefined && !explained.has(unreachable) && !disconnectedFollowers.includes(unreachable)) {
+  if (unreachable !== undefined && !diagnosed.has(unreachable) && !disconnectedFollowers.includes(unreachable)) {
     const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
     const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
     const suggestions = [

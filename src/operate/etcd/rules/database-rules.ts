@@ -56,7 +56,7 @@ const LARGER_QUOTA_SUGGESTION =
 /** Reports databases that are at or near their quota while no alarm is active. */
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const nearlyFull = observation.running
-    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explained.has(member))
+    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.diagnosed.has(member))
     .toSorted((a, b) => getQuotaUsageRatio(b) - getQuotaUsageRatio(a));
   const [fullest] = nearlyFull;
   if (fullest === undefined || observation.alarms.length > 0) return [];
@@ -92,11 +92,11 @@ function suggestCompactAndDefrag(
 }
 
 /** Reports databases that are mostly free space. This can wait, so it skips members that an earlier rule reported. */
-export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findFragmentedDatabases: EtcdRule = (observation, { diagnosed, etcdctl }) => {
   const isFragmented = (member: RunningMember) =>
     // At least half of the file must be free.
     getReclaimableBytes(member) >= Math.max(DEFRAG_BYTES_MIN, member.reported.dbBytesInUse ?? 0) &&
-    !explained.has(member);
+    !diagnosed.has(member);
   const fragmented = listRunningLeaderLast(observation).filter(isFragmented);
   const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (mostFragmented === undefined) return [];

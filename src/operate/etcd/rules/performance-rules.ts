@@ -71,10 +71,10 @@ export function findMedianRoundTripBucket(
 }
 
 /** Reports slow links to the leader. Both directions must be slow, because a process pause inflates only one. */
-export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { explained }) => {
+export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { diagnosed }) => {
   if (leader === null) return [];
   return running.flatMap((member): readonly Finding[] => {
-    if (member === leader || explained.has(member) || explained.has(leader)) return [];
+    if (member === leader || diagnosed.has(member) || diagnosed.has(leader)) return [];
     const buckets = [findMedianRoundTripBucket(leader, member), findMedianRoundTripBucket(member, leader)];
     const minRoundTripMs = Math.min(...buckets.map((bucket) => bucket?.[0] ?? 0));
     if (minRoundTripMs < SLOW_LINK_MS) return [];
@@ -85,23 +85,23 @@ export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { explained }
   });
 };
 
-export const findLaggingMembers: EtcdRule = ({ running, leader }, { explained }) => {
+export const findLaggingMembers: EtcdRule = ({ running, leader }, { diagnosed }) => {
   const leaderCommitIndex = leader?.reported?.commitIndex ?? 0;
   return running.flatMap((member): readonly Finding[] => {
     const missingEntries = leaderCommitIndex - (member.reported.commitIndex ?? leaderCommitIndex);
-    if (missingEntries < LAG_WARNING_ENTRIES || explained.has(member)) return [];
+    if (missingEntries < LAG_WARNING_ENTRIES || diagnosed.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
     const suggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
     return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
 
-export const findPromotableLearners: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findPromotableLearners: EtcdRule = (observation, { diagnosed, etcdctl }) => {
   const { running, leader } = observation;
   const leaderCommitIndex = leader?.reported?.commitIndex;
   if (typeof leaderCommitIndex !== 'number') return [];
   return running
-    .filter((member) => member.isLearner && !explained.has(member))
+    .filter((member) => member.isLearner && !diagnosed.has(member))
     .filter(({ reported }) => leaderCommitIndex - (reported.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX)
     .map((member) => ({
       code: 'learner-ready',
@@ -116,7 +116,7 @@ const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 /** Readings are five seconds apart, so those of the last minute may span only this long. */
 const FULL_WINDOW_MS = 55_000;
 
-export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) => {
+export const findFrequentEtcdElections: EtcdRule = (observation, { diagnosed }) => {
   const changes = countLeaderChanges(observation);
   const message =
     changes < FREQUENT_ELECTIONS_PER_MINUTE
@@ -124,7 +124,7 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) 
       : `The leader changed ${changes} times in the last minute.`;
   if (message === undefined) return [];
   const suggestion =
-    explained.size > 0
+    diagnosed.size > 0
       ? `First solve the other problems: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];

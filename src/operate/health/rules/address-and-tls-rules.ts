@@ -1,6 +1,6 @@
 // Health rules for addresses and certificates. A probe (a request for a node's report) fails as `foreign` if a node
 // of another cluster responds, and as `stranger` if any other unexpected node or program does. `peerProbes` are the
-// probes between members. `explained` holds the nodes that earlier rules have already reported.
+// probes between members. `diagnosed` holds the nodes that earlier rules have already reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
@@ -108,11 +108,11 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
 }
 
 /** Reports nodes whose address is taken by another program or node. */
-export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findOtherPrograms({ nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   // Skip a node that counts as running despite the failed probe: other members reach it and have relayed its report.
   const displaced = nodes.filter((node) => !isRunning(node) && hasProbeFailure(node, 'stranger', 'foreign'));
   return displaced
-    .filter((node) => !explained.has(node))
+    .filter((node) => !diagnosed.has(node))
     .map((node) => ({
       code: 'other-program',
       nodes: [node],
@@ -159,11 +159,11 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
 /** Reports running nodes whose certificate is rejected by this host or by other members. */
 export function findRejectedCertificates(
   { nodes, peerProbes, leader, unresponsiveLeader }: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   return nodes
     .filter(({ report, probeFailure }) => report === null && probeFailure?.type === 'forbidden')
-    .filter((node) => !explained.has(node))
+    .filter((node) => !diagnosed.has(node))
     .map((node) => {
       const rejections = peerProbes.flatMap(({ from, to, response }) =>
         to === node.id && response.type === 'forbidden' ? [{ from, response }] : [],
@@ -206,11 +206,11 @@ function suggestCertificateFix(
 }
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
-export function findNodesOutOfReach({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   // Skip stopped and paused nodes: other members may have relayed a report from just before the node stopped.
   const outOfReach = nodes
     .filter((node) => isRunning(node) && node.probeFailure !== undefined)
-    .filter((node) => !explained.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
+    .filter((node) => !diagnosed.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
   if (outOfReach.length === 0) return [];
   const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
   const message = `This machine gets no response from ${reasons.join(', ')}, but the other nodes do.`;

@@ -1,5 +1,5 @@
 // Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
-// unresponsive leader, frequent elections, and unfinished membership changes. `explained` holds the nodes that an
+// unresponsive leader, frequent elections, and unfinished membership changes. `diagnosed` holds the nodes that an
 // earlier rule has reported. `membershipSource` is the node status that supplies the member list. `isCutByUser`
 // means that `raft cluster partition` is blocking links.
 
@@ -74,13 +74,13 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
 }
 
 /** Reports that too few voters are running and connected to form a quorum. */
-export function findLostQuorum(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { membershipSource, nodes, isCutByUser } = observation;
   if (hasKnownLeader(observation) || nodes.some(({ state }) => state === 'incompatible')) return [];
   const nodesWithoutReport = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
   if (membershipSource === null) {
-    if (nodesWithoutReport.every((node) => explained.has(node))) return [];
+    if (nodesWithoutReport.every((node) => diagnosed.has(node))) return [];
     // A node that has not been added yet responds, but does not know the members.
     const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
     const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport)}.`;
@@ -110,7 +110,7 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
     ? `${formatNodeNames([...largestGroup, ...partitioned])} ${groupsText}`
     : `${formatNodeNames(blockedSenders)} cannot reach ${formatNodeNames(blockedTargets)}`;
   // An earlier rule, such as the one for moved nodes, may have reported all of these voters.
-  const areAllExplained = [...absentVoters, ...partitioned].every((node) => explained.has(node));
+  const areAllExplained = [...absentVoters, ...partitioned].every((node) => diagnosed.has(node));
   if (areAllExplained && outdated.length === 0) return [];
   const reasons = [
     ...(absentVoters.length === 0 ? [] : [describeMissingNodes(absentVoters)]),
@@ -123,7 +123,7 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
   const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);
   const suggestions = [
     ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
-    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absentVoters.filter((node) => !explained.has(node)))),
+    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absentVoters.filter((node) => !diagnosed.has(node)))),
     ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(blockedSenders, blockedTargets)] : []),
     ...(isOnlyPartitioned || needsRepair ? [] : [RECOVER_IF_LOST_SUGGESTION]),
   ];
@@ -150,11 +150,11 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export function findMissingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findMissingNodes(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const formerLeaderId = findFormerLeaderId(observation);
   const mayHaveLeader = hasKnownLeader(observation) || listUnreachableMajority(observation).length > 0;
   const missing = listMemberNodes(observation).filter(
-    (node) => !isRunning(node) && !explained.has(node) && !isHeardByLeader(node, observation.leader),
+    (node) => !isRunning(node) && !diagnosed.has(node) && !isHeardByLeader(node, observation.leader),
   );
   return missing.map((node): Finding => {
     if (node.state === 'starting') {
@@ -175,7 +175,7 @@ export function findMissingNodes(observation: Observation, explained: ReadonlySe
 /** Reports running members that the leader does not hear from. */
 export function findPartitionedFollowers(
   { leader, nodes, peerProbes, isCutByUser }: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   if (leader === null) return [];
   const leaderNodes = nodes.filter(({ report }) => report === leader);
@@ -184,7 +184,7 @@ export function findPartitionedFollowers(
   // A node with a slow or hung disk does not respond to the leader either, but that is not a partition.
   const hasSlowDisk = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
   const cutOff = nodes.filter(
-    (node) => !explained.has(node) && !node.isLate && !hasSlowDisk(node) && isCutOffFromLeader(node, leader),
+    (node) => !diagnosed.has(node) && !node.isLate && !hasSlowDisk(node) && isCutOffFromLeader(node, leader),
   );
   if (cutOff.length === 0) return [];
   const leaderProbe = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.response;
@@ -215,8 +215,8 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
 }
 
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
-export function findMissingLeader(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  if (hasKnownLeader(observation) || observation.membershipSource === null || explained.size > 0) return [];
+export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  if (hasKnownLeader(observation) || observation.membershipSource === null || diagnosed.size > 0) return [];
   const message = 'No leader: an election is in progress.';
   return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
 }
@@ -264,9 +264,9 @@ function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport 
 /** Reports a leader that does not respond to this host, although a majority still hears from it. */
 export function findUnresponsiveLeader(
   { unresponsiveLeader: node, nodes, membershipSource }: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  if (node === null || explained.has(node)) return [];
+  if (node === null || diagnosed.has(node)) return [];
   const message =
     `${node.name}, the leader, ${describeProbeFailure([node])}. The others still follow it. ` +
     'It is unknown whether clients can write; those that are already connected to it may.';
@@ -295,10 +295,10 @@ export function listUnreachableMajority(observation: Observation): readonly Obse
 /** Reports that this host may be on the minority side of a partition. */
 export function findMajorityOutOfReach(
   observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   const unreachable = listUnreachableMajority(observation);
-  if (unreachable.every((node) => explained.has(node))) return [];
+  if (unreachable.every((node) => diagnosed.has(node))) return [];
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
   const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;

@@ -40,9 +40,9 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
 
-/** Reports members with an older copy of their data, or with none. `explained`: nodes that earlier rules reported. */
-export function findOutdatedNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !explained.has(node));
+/** Reports members with an older copy of their data, or with none. `diagnosed`: nodes that earlier rules reported. */
+export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !diagnosed.has(node));
   return outdated.map((node) => {
     const witnesses = formatWitnessNames([node], observation.nodes);
     const evidence = witnesses === '' ? '' : ` The lost data was seen by ${witnesses}.`;

@@ -6,13 +6,13 @@ import { isRunning, listMemberNodes, type Observation, type ObservedNode } from 
 
 /**
  * Reports members whose machines cannot work together. Blames those that differ from `membershipSource`: the leader,
- * or else the node with the newest configuration. Skips the nodes in `explained`, which an earlier rule reported.
+ * or else the node with the newest configuration. Skips the nodes in `diagnosed`, which an earlier rule reported.
  */
 export function findMismatchedMachines(
   observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const members = listMemberNodes(observation).filter((node) => isRunning(node) && !explained.has(node));
+  const members = listMemberNodes(observation).filter((node) => isRunning(node) && !diagnosed.has(node));
   const machines = members.map(getMachine);
   if (machines.every((one) => machines.every((other) => canMachinesMix(one, other)))) return [];
   const nodes = members.filter((node) => getMachine(node) !== observation.membershipSource?.machine);

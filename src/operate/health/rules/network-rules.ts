@@ -90,11 +90,11 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
   return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`;
 }
 
-/** Reports latency so high that a few late messages cause an election. `explained`: nodes already reported. */
-export function findSlowNetwork(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+/** Reports latency so high that a few late messages cause an election. `diagnosed`: nodes already reported. */
+export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader } = observation;
-  if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];
-  const slowest = findSlowLink(observation, explained);
+  if (leader !== null && [...diagnosed].some(({ id }) => id === leader.status.id)) return [];
+  const slowest = findSlowLink(observation, diagnosed);
   if (slowest === undefined) return [];
   const { from, to, roundTripMs, timeoutMs } = slowest;
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
@@ -108,11 +108,11 @@ export function findSlowNetwork(observation: Observation, explained: ReadonlySet
 }
 
 /** Returns the link with the longest round trip, if that is too long for the election timeout. */
-export function findSlowLink({ leader, nodes }: Observation, explained: ReadonlySet<ObservedNode> = new Set()) {
+export function findSlowLink({ leader, nodes }: Observation, diagnosed: ReadonlySet<ObservedNode> = new Set()) {
   const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTUP_GRACE_MS);
   const links = running
     .filter(({ report }) => leader === null || report === leader)
-    .flatMap((from) => running.filter((to) => !explained.has(to)).flatMap((to) => measureLink(from, to)))
+    .flatMap((from) => running.filter((to) => !diagnosed.has(to)).flatMap((to) => measureLink(from, to)))
     .filter(({ from, sampleCount }) => sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
   const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
   const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];

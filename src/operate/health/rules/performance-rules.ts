@@ -1,4 +1,4 @@
-// Health rules for performance and capacity. `explained` holds the nodes that an earlier rule has reported.
+// Health rules for performance and capacity. `diagnosed` holds the nodes that an earlier rule has reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
@@ -79,9 +79,9 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
 }
 
 /** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
-export function findOverload({ leader, nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findOverload({ leader, nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const leaderNode = nodes.find(({ report }) => report !== null && report === leader);
-  if (leader === null || leaderNode === undefined || explained.has(leaderNode)) return [];
+  if (leader === null || leaderNode === undefined || diagnosed.has(leaderNode)) return [];
   const { proposals, refused } = leader.stats.queues;
   if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
@@ -93,13 +93,13 @@ export function findOverload({ leader, nodes }: Observation, explained: Readonly
 
 export function findCpuStarvation(
   { leader, nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
+  diagnosed: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
-  if ([...explained].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
+  if ([...diagnosed].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
   const isStarved = (report: NodeReport) =>
     report.stats.uptimeMs >= STARTUP_GRACE_MS && isEventLoopDelayed(report) && !isProcessBusy(report);
-  const starved = nodes.filter(isRunning).filter((node) => !explained.has(node) && isStarved(node.report));
+  const starved = nodes.filter(isRunning).filter((node) => !diagnosed.has(node) && isStarved(node.report));
   return starved.map((node) => {
     const { stats, status } = node.report;
     const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
@@ -111,10 +111,10 @@ export function findCpuStarvation(
 }
 
 /** Reports nodes that are receiving a snapshot, or are behind in replicating or applying the log. */
-export function findLaggingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, nodes } = observation;
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
-    if (explained.has(node)) return [];
+    if (diagnosed.has(node)) return [];
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
@@ -181,14 +181,14 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
 }
 
 /** Reports nodes that are slow because they serve many watches. */
-export function findWatchOverload(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findWatchOverload(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const { stats, status } = node.report;
     // Nodes of release 0.1.0, which may run in a mixed cluster, do not report `watches`.
     const { watches = 0, latencies } = stats;
     const coreFraction = stats.process?.cpu ?? 0;
     const isSlowed = isCpuSaturated(node.report) || isEventLoopDelayed(node.report);
-    if (explained.has(node) || watches < MANY_WATCHES || coreFraction < WATCH_CPU_MIN || !isSlowed) return [];
+    if (diagnosed.has(node) || watches < MANY_WATCHES || coreFraction < WATCH_CPU_MIN || !isSlowed) return [];
     const loopDelayMs = Math.round(latencies.loopDelay.recent.p99Ms ?? 0);
     const message =
       `${node.name} serves ${watches} watches, and each of them slows down every write: ` +

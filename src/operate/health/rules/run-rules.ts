@@ -11,20 +11,20 @@ export interface SuggestionContext {
 }
 
 /**
- * Runs health rules in order, and returns their findings as problems. `explained` holds the nodes that earlier rules
+ * Runs health rules in order, and returns their findings as problems. `diagnosed` holds the nodes that earlier rules
  * have reported, so that a rule can skip the symptoms of a known cause.
  */
 export function runRules<Rule>(
   rules: readonly Rule[],
-  applyRule: (rule: Rule, explained: ReadonlySet<ObservedNode>) => readonly Finding[],
+  applyRule: (rule: Rule, diagnosed: ReadonlySet<ObservedNode>) => readonly Finding[],
   context: SuggestionContext,
 ): readonly Problem[] {
-  const explained = new Set<ObservedNode>();
+  const diagnosed = new Set<ObservedNode>();
   const findings: Finding[] = [];
   for (const rule of rules) {
-    const ruleFindings = applyRule(rule, explained);
+    const ruleFindings = applyRule(rule, diagnosed);
     findings.push(...ruleFindings);
-    for (const node of ruleFindings.flatMap(({ nodes }) => nodes)) explained.add(node);
+    for (const node of ruleFindings.flatMap(({ nodes }) => nodes)) diagnosed.add(node);
   }
   return findings.map(({ code, nodes, message, suggestions }) => ({
     code,

@@ -4,7 +4,7 @@ import type { Clock, LogStore } from '../../ports.ts';
 /** A disk that has completed a write within this time is not tested. */
 const RECENT_WRITE_MS = 3_000;
 
-/** How long `run` waits for a test write. It exceeds the threshold at which the health rules report a stuck disk. */
+/** How long `run` waits for a test write. Longer than `STUCK_WRITE_MS`, so that the next stats show a hung disk. */
 const TEST_WAIT_MS = 1_100;
 
 /** Tests an idle node's disk by rewriting data unchanged, so that a failure is noticed before the next real write. */
