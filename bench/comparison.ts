@@ -36,11 +36,12 @@ export async function withClusters(
   await use({ raft, etcd });
 }
 
-/** Most of the time goes to writes, because Node has more code to compile for them. */
+/** Most of the time goes to writes, because Node has more code to compile for them. A lone write runs other code. */
 export async function warmUp(run: RunLoad, { warmUpSeconds }: Settings): Promise<void> {
   const readSeconds = Math.floor(warmUpSeconds / 4);
   await alternate(1, async (system) => {
     await run(system, { kind: 'write', inFlight: 64, seconds: warmUpSeconds - readSeconds });
+    await run(system, { kind: 'write', inFlight: 1, seconds: warmUpSeconds - readSeconds });
     if (readSeconds > 0) await run(system, { kind: 'read', inFlight: 64, seconds: readSeconds });
   });
 }
