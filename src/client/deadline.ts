@@ -73,6 +73,9 @@ export class Deadline {
  */
 export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
 
+/** A healthy cluster can miss a shorter timeout, so its error does not blame the nodes. */
+const CONCLUSIVE_TIMEOUT_MS = 100;
+
 /** Creates the error for a call that timed out. `lastError` is the reason for the last retry. */
 export function createDeadlineError(
   callKind: CallKind,
@@ -82,7 +85,12 @@ export function createDeadlineError(
   if (lastError?.code === 'too-many' || lastError?.code === 'session-expired') return lastError;
   const { timeoutMs, responseCounts } = deadline;
   const isStaleRead = callKind === 'stale read';
+  const code = isStaleRead ? 'unreachable' : 'no-leader';
   const authError = responseCounts?.authError;
+  if (timeoutMs < CONCLUSIVE_TIMEOUT_MS && authError === undefined) {
+    const message = `The timeout of ${timeoutMs / 1000} s has expired.${formatNoEffectSuffix(callKind)}`;
+    return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });
+  }
   const quorumSize =
     responseCounts === undefined ? 0 : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
   const summary = [
@@ -91,7 +99,7 @@ export function createDeadlineError(
   ].join(': ');
   const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   return new RaftError(
-    isStaleRead ? 'unreachable' : 'no-leader',
+    code,
     `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${formatNoEffectSuffix(callKind)}`,
     { suggestions: ['raft status   # shows which nodes are down'], cause: lastError },
   );

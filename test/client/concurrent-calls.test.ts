@@ -208,6 +208,14 @@ describe('the search for the leader', () => {
     expect(paths.findIndex((path) => path !== PATHS.status)).toBe(3);
   });
 
+  it('is not blamed for a timeout that is too short for any search', async () => {
+    const { client } = await startWithProxy(new EchoMachine());
+    await expect(client.command('hurried', { timeoutMs: 1 })).rejects.toMatchObject({
+      code: 'no-leader',
+      message: 'The timeout of 0.001 s has expired. Nothing was written.',
+    });
+  });
+
   it('succeeds for a patient call while other calls have too little time for it', async () => {
     const latencyMs = 100;
     const { client } = await startWithProxy(new EchoMachine(), () => sleep(latencyMs, 'pass' as const));
