@@ -500,8 +500,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Posts a request that is safe to repeat. The request fails early if the leader hangs and is replaced. */
   #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
-    return this.#leaderWatchdog.guard(server, (leaderReplaced) => {
-      const combinedSignal = signal === undefined ? leaderReplaced : AbortSignal.any([signal, leaderReplaced]);
+    return this.#leaderWatchdog.guard(server, signal, (combinedSignal) => {
       // The server closes the connection after it responds to a series, so undici's faster pool would gain nothing.
       return request.path === PATHS.commands
         ? postToServer(this.#agents, server, request, { signal: combinedSignal })

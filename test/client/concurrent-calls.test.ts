@@ -86,6 +86,16 @@ describe('concurrent calls of a client', () => {
     expect([PATHS.commandBatch, PATHS.queryBatch, PATHS.sessionCommand].map(countRequests)).toEqual([4, 4, 0]);
   });
 
+  it('get responses that own their buffer, also after the client has changed to undici', async () => {
+    const { client } = await startWithProxy(new EchoMachine());
+    // Loading undici here leaves the client's import nothing to wait for.
+    await import('../../src/net/http/open-pool.ts');
+    for (const word of listWords(300)) {
+      const response = await client.query(word);
+      expect([response.constructor, decodeUtf8(new Uint8Array(response.buffer))]).toEqual([Uint8Array, word]);
+    }
+  });
+
   it('may hold any bytes, also line feeds', async () => {
     const { client, countRequests } = await startWithProxy(new EchoMachine());
     const commands = [[10], [0, 10, 13, 10, 255], [97, 13]].map((bytes) => Uint8Array.from(bytes));

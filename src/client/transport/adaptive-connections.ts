@@ -1,5 +1,10 @@
 import type { Pool } from 'undici';
-import { CLIENT_CONNECTIONS_MAX, RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import {
+  CLIENT_CONNECTIONS_MAX,
+  CLIENT_TIMEOUT_MS,
+  IDLE_CONNECTION_TIMEOUT_MS,
+  RESPONSE_BYTES_MAX,
+} from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -7,6 +12,8 @@ import { type PostRequest, postToServer } from './http-request.ts';
 
 /** undici needs a few hundred requests to make up for its load time, so a short-lived client never loads it. */
 const REQUESTS_BEFORE_UNDICI = 200;
+
+const POOL_TIMEOUTS = { connectMs: CLIENT_TIMEOUT_MS, idleMs: IDLE_CONNECTION_TIMEOUT_MS / 2 };
 
 /**
  * Posts a client's commands and queries. It starts with `node:http`. After many requests it switches to undici, which
@@ -45,7 +52,9 @@ export class AdaptiveConnections {
       responseBytesMax,
       signal,
     });
-    if (exchange.type === 'answered' || exchange.sent || exchange.cause !== 'connection') return exchange;
+    // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
+    if (exchange.type === 'answered') return { ...exchange, body: new Uint8Array(exchange.body) };
+    if (exchange.sent || exchange.cause !== 'connection') return exchange;
     // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.
     const remainingMs = Math.max(1, deadlineMs - performance.now());
     return await postToServer(this.#agents, server, { ...request, timeoutMs: remainingMs }, { signal });
@@ -59,7 +68,8 @@ export class AdaptiveConnections {
   async #loadUndici(): Promise<void> {
     // The file may be gone after an upgrade of the package. `node:http` still works then.
     const poolModule = await import('../../net/http/open-pool.ts').catch(() => undefined);
-    this.#openPool = poolModule && ((server) => poolModule.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials));
+    this.#openPool =
+      poolModule && ((server) => poolModule.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, POOL_TIMEOUTS));
   }
 
   #findPool(server: string): Pool | undefined {

@@ -108,14 +108,22 @@ export class CallBatcher {
     const startedAtMs = this.#clock.nowMs();
     const timeoutMs = Math.max(...batch.map(({ call }) => call.timeoutMs));
     const abandoned = new Set<PendingCall>();
-    const cleanups = batch.flatMap((pending) => this.#abandonOnTimeoutOrAbort(pending, timeoutMs, abandoned));
-    const exchange = await this.#postAndCount(server, {
+    // Once every call is cancelled, the request must not keep the process alive.
+    const cancellation = batch.some(({ call }) => call.signal !== undefined) ? new AbortController() : undefined;
+    const cleanups = batch.flatMap((pending) =>
+      this.#watchLimits(pending.call, timeoutMs, (cause, reason) => {
+        pending.resolve({ type: 'failed', sent: true, cause, reason });
+        if (abandoned.add(pending).size === batch.length) cancellation?.abort();
+      }),
+    );
+    const request = {
       path: place === undefined ? PATHS.queryBatch : PATHS.commandBatch,
       headers: place === undefined ? {} : buildSessionHeaders(place),
       body: BATCH_CALLS.encode(batch.map(({ call }) => ({ sequence: call.place?.sequence ?? 0, body: call.body }))),
       timeoutMs,
       responseBytesMax: batch.length * RESPONSE_BYTES_MAX,
-    });
+    };
+    const exchange = await this.#postAndCount(server, request, cancellation?.signal);
     for (const cleanUp of cleanups) cleanUp();
     const isRefused = exchange.type === 'answered' && REFUSED_PATH_STATUSES.has(exchange.status);
     if (isRefused) this.#refusal = { server, untilMs: this.#clock.nowMs() + REFUSAL_PAUSE_MS };
@@ -128,13 +136,12 @@ export class CallBatcher {
     }
   }
 
-  /** Fails a call at its own timeout or abort signal, while its batch continues. Returns cleanup functions. */
-  #abandonOnTimeoutOrAbort(pending: PendingCall, batchTimeoutMs: number, abandoned: Set<PendingCall>): (() => void)[] {
-    const { timeoutMs, signal } = pending.call;
-    const abandon = (cause: FailureCause, reason: string): void => {
-      abandoned.add(pending);
-      pending.resolve({ type: 'failed', sent: true, cause, reason });
-    };
+  /** Calls `abandon` at a call's own timeout or abort signal. Returns cleanup functions. */
+  #watchLimits(
+    { timeoutMs, signal }: Call,
+    batchTimeoutMs: number,
+    abandon: (cause: FailureCause, reason: string) => void,
+  ): (() => void)[] {
     const cleanups: (() => void)[] = [];
     if (timeoutMs < batchTimeoutMs)
       cleanups.push(

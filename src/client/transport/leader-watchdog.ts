@@ -24,17 +24,25 @@ export class LeaderWatchdog {
     this.#isReplaced = isReplaced;
   }
 
-  /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
-  async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const abortController = this.#spareControllers.pop() ?? new AbortController();
+  /** Calls `send` with a signal that is aborted with `callSignal`, or if `server` hangs and is replaced as the leader. */
+  async guard<T>(
+    server: string,
+    callSignal: AbortSignal | undefined,
+    send: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    // `AbortSignal.any` leaves a reference in its sources, so a controller that it has used cannot be kept.
+    const spares = callSignal === undefined ? this.#spareControllers : [];
+    const abortController = spares.pop() ?? new AbortController();
     const request = { server, startedMs: performance.now(), abortController };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
     try {
-      return await send(request.abortController.signal);
+      return await send(
+        callSignal === undefined ? abortController.signal : AbortSignal.any([callSignal, abortController.signal]),
+      );
     } finally {
       this.#pending.delete(request);
-      if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
+      if (!abortController.signal.aborted) spares.push(abortController);
     }
   }
 

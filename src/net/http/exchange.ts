@@ -78,7 +78,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
     this.#request = request;
     this.#resolve = resolve;
     this.#timer = setTimeout(
-      () => this.#fail('time', `there was no answer within ${request.timeoutMs} ms`),
+      () => this.#fail('time', `there was no answer within ${Math.round(request.timeoutMs)} ms`),
       request.timeoutMs,
     );
     if (request.signal?.aborted === true) this.#onAbort();
