@@ -89,8 +89,8 @@ describe('a number given as text, or an id given as a number', () => {
     await lonely.start();
     const waiting = createClient({ servers, timeoutMs: untyped('50') });
     onTestFinished(() => waiting.close());
-    await expect(waiting.put('k', 'v')).rejects.toThrow('within 0.05 s');
-    await expect(waiting.get('k', { timeoutMs: untyped('60') })).rejects.toThrow('within 0.06 s');
+    await expect(waiting.put('k', 'v')).rejects.toThrow('timeout of 0.05 s');
+    await expect(waiting.get('k', { timeoutMs: untyped('60') })).rejects.toThrow('timeout of 0.06 s');
   });
 });
 
