@@ -30,7 +30,9 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
  */
 export function computeTickDelayMs(state: CoreState): number {
   const { options, leaderContactMs, nowMs } = state;
-  const regularDelayMs = options.heartbeatMs / 2;
+  // Followers tick in step after the same heartbeat. Unless each wakes at its own deadline, they often split the vote.
+  const untilElectionMs = state.role === 'leader' ? 0 : state.electionDeadlineMs - nowMs;
+  const regularDelayMs = Math.min(options.heartbeatMs / 2, untilElectionMs > 0 ? Math.ceil(untilElectionMs) : Infinity);
   if (state.commitIndex < state.log.lastIndex || state.transfer !== null || state.change !== null)
     return regularDelayMs;
   // An idle follower wakes half an election timeout after it last heard from the leader, so failover is not delayed.
