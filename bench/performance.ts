@@ -12,18 +12,20 @@ import { compareThroughput, type Point, printSetup, warmUp, withClusters } from 
 import { LibraryLoad } from './library-load.ts';
 import { importRaft } from './raft.ts';
 import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
-import { runServerLoad, SERVER_LOAD_METHOD } from './server-load.ts';
+import { runServerLoad, SERVER_LOAD_METHOD, timeNewConnections } from './server-load.ts';
 import { KIND_TITLES, KINDS } from './workload.ts';
 
 const PICTURE = join(import.meta.dirname, '../docs/performance.svg');
 const LEVELS = [1, 16, 64, 256];
 const FIRST_CALLS = 500;
+const NEW_CONNECTIONS = 256;
 const COLD_SECONDS = 5;
 /** The unit of the CPU times in /proc. */
 const TICK_MS = 10;
 
 const SECTIONS = new Map([
   ['server', compareServers],
+  ['connect', measureNewConnections],
   ['library', compareLibraries],
   ['tls', compareTls],
   ['idle', compareIdle],
@@ -60,6 +62,20 @@ function drawThroughput(points: readonly Point[]): string {
     })),
   }));
   return drawBars('Requests a second', plots);
+}
+
+/** etcd is left out, because its clients share a few connections. */
+function measureNewConnections(): Promise<void> {
+  console.log('\n## New connections\n');
+  return withClusters({}, async (clusters) => {
+    await runServerLoad(clusters.raft, { kind: 'read', inFlight: 64, seconds: settings.seconds });
+    const timesMs: number[] = [];
+    for (let round = 0; round < settings.rounds; round++)
+      timesMs.push(await timeNewConnections(clusters.raft, NEW_CONNECTIONS));
+    console.log(
+      `${NEW_CONNECTIONS} connections have their first response after ${computeMedian(timesMs).toFixed(0)} ms.`,
+    );
+  });
 }
 
 function compareLibraries(): Promise<void> {

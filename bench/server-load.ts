@@ -1,6 +1,8 @@
 /** Loads from programs in C, which leave most of the CPU to the servers: wrk for raft, h2load (gRPC) for etcd. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { killOnExit } from './cleanup.ts';
@@ -19,6 +21,22 @@ export const SERVER_LOAD_METHOD =
 export async function runServerLoad(cluster: Cluster, load: Load): Promise<Throughput> {
   const { url } = await cluster.waitForLeader();
   return cluster.system === 'raft' ? runWrk(url, load) : runH2load(url, load, cluster.directory);
+}
+
+/** Opens connections to raft's leader, each of which reads in a loop. Returns the ms until all have a response. */
+export async function timeNewConnections(cluster: Cluster, count: number): Promise<number> {
+  const { hostname, port } = new URL((await cluster.waitForLeader()).url);
+  const startMs = performance.now();
+  const sockets = Array.from({ length: count }, () => connect(Number(port), hostname));
+  for (const socket of sockets) {
+    const read = () => socket.write(`GET /kv/${KEY} HTTP/1.1\r\nHost: ${hostname}\r\n\r\n`);
+    socket.on('data', read);
+    read();
+  }
+  await Promise.all(sockets.map((socket) => once(socket, 'data')));
+  const elapsedMs = performance.now() - startMs;
+  for (const socket of sockets) socket.destroy();
+  return elapsedMs;
 }
 
 async function runWrk(url: string, { kind, inFlight, seconds }: Load): Promise<Throughput> {
