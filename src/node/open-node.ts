@@ -28,6 +28,8 @@ import { loadNodeTls } from './node-tls.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
 
+const MEMBERSHIP_POLL_MS = 100;
+
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
   /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
   readonly createMachine?: MachineType['create'] | undefined;
@@ -183,7 +185,8 @@ async function joinUnlessMember(
   if (join === undefined) return;
   const { members } = server.status();
   const selfMember = members.find(({ id }) => id === server.id);
-  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
+  if (hadEntriesAtStartup && selfMember === undefined && members.length > 0) return waitUntilMember(server);
+  if (hadEntriesAtStartup && selfMember !== undefined && selfMember.part !== 'learner') return;
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
@@ -195,6 +198,12 @@ async function joinUnlessMember(
     hasStopped: () => !server.isRunning,
   };
   await joinCluster(join, { id: server.id, url }, context);
+}
+
+/** A node that its own log does not list is either still copying the log, or about to learn that it was removed. */
+async function waitUntilMember(server: Server): Promise<void> {
+  // `status` throws once the node has stopped.
+  while (!server.status().members.some(({ id }) => id === server.id)) await delay(MEMBERSHIP_POLL_MS);
 }
 
 function createNodeServer(

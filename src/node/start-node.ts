@@ -90,7 +90,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     client.close();
     caller.close();
     await drain();
-    if (reason?.code === 'removed') logger.warn(`${reason.message} It has stopped.`);
+    if (reason?.code === 'removed') logger.warn([reason.message, 'It has stopped.', ...reason.suggestions].join(' '));
     else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger, wasStoppedRead)))(reason);
     return reason;
   });

@@ -19,6 +19,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
+import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { queue, queueWithClear } from '../support/queue-machine.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -76,6 +77,14 @@ describe('a defined machine', () => {
     await expect(client.commands.add('late')).rejects.toEqual(failure('usage', 'is closed'));
     expectTypeOf(first.commands.add).parameter(0).toEqualTypeOf<string>();
     expectTypeOf(client.queries.jobs).returns.resolves.toEqualTypeOf<Map<number, string>>();
+  });
+
+  it('does not report a successful join for the directory of a removed node', async () => {
+    const { first, start } = await startQueue(3);
+    const fourth = await start(3);
+    await raft(['config', 'remove', fourth.id, '--server', first.url]);
+    expect(await fourth.stopped).toMatchObject({ code: 'removed' });
+    await expect(start(3)).rejects.toEqual(failure('removed', 'was removed'));
   });
 
   it('takes commands while an initial member has never started', async () => {

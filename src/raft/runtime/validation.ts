@@ -68,8 +68,6 @@ export function createServerNotRunningError(): RaftError {
 /** Creates the stop reason of a node that was removed from the cluster. This is not a failure. */
 export function createNodeRemovedError(index: LogIndex): RaftError {
   return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`, {
-    suggestions: [
-      'To add it again, start it with an empty data directory: raft node run --id ID --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER',
-    ],
+    suggestions: ['To add it again, let it join with an empty data directory.'],
   });
 }
