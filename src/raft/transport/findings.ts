@@ -89,7 +89,7 @@ export class DataFindings {
 /** Returns the warning that an initial member logs about a deferred `replaced` finding. */
 export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string {
   return (
-    `An unknown node with id ${peerId} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
-    `Otherwise this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `Node ${peerId}, which is not an initial member, has seen another data directory of this node. ` +
+    `Stop it only if it is left from a deleted cluster. If it joined this cluster, this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
   );
 }
