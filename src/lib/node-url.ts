@@ -115,5 +115,5 @@ export function throwIfWildcardUrl(url: string): void {
 }
 
 export function isLoopbackUrl(url: string): boolean {
-  return URL.canParse(url) && /^(localhost|127\..*|\[::1\])$/.test(new URL(url).hostname);
+  return URL.canParse(url) && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
 }
