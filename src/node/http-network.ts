@@ -27,10 +27,11 @@ import type { Connection, IdentifiedNode, Network, NetworkNode } from '../raft/p
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
-import { createIdRoute, createPeerRoutes, HttpWire, type WireMessageHandler } from '../raft/transport/http-wire.ts';
+import { createIdRoute, createPeerRoutes, HttpWire } from '../raft/transport/http-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
 import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
+import type { WireMessageHandler } from '../raft/transport/wire.ts';
 import { addOpenApiRoute } from './routes/openapi/document.ts';
 import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 

@@ -34,9 +34,7 @@ import {
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import type { Wire, WireMessage, WireReply } from './wire.ts';
-
-const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
+import { LOST_REPLY, type Wire, type WireMessage, type WireMessageHandler, type WireReply } from './wire.ts';
 
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
@@ -125,8 +123,6 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   const response = message === null ? null : decodeResponse(message.type, body);
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
-
-export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
 /** Creates the routes that peers call. `rejectFormat1Peer` refuses peers on the first release (data format 1). */
 export function createPeerRoutes(

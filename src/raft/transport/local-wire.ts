@@ -1,14 +1,10 @@
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
-import type { Wire, WireMessage, WireReply } from './wire.ts';
-
-const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
+import { LOST_REPLY, type Wire, type WireMessage, type WireMessageHandler, type WireReply } from './wire.ts';
 
 /** Delivers one message by calling `arrive` later. A simulated network may delay, repeat or drop the call. */
 export type DeliverMessage = (from: string, to: string, arrive: () => void) => void;
-
-type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
 /** An in-process network, for embedding and simulations. A node's address is its URL, or its id if it has none. */
 export class LocalNetwork {

@@ -3,7 +3,7 @@
 // library ignores.
 
 import { assertNever } from '../../lib/assert.ts';
-import { isObjectOrArray } from '../../lib/json.ts';
+import { isObjectOrArray, type JsonObject } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntriesResponse, Conflict, Request, Response } from '../core/messages.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId, TERM_ZERO, type Term, term } from '../model/brands.ts';
@@ -11,39 +11,43 @@ import type { Entry } from '../model/entry.ts';
 
 export type RequestType = Request['type'];
 
-/** The field order, the number format and the final line feed are those of Go's `json.Encoder`. */
 export function encodeRequest(request: Request): Buffer {
+  return Buffer.from(formatRequest(request), 'latin1');
+}
+
+export function encodeResponse(response: Response): Buffer {
+  return Buffer.from(formatResponse(response), 'latin1');
+}
+
+/** The field order, the number format and the final line feed are those of Go's `json.Encoder`. */
+function formatRequest(request: Request): string {
   switch (request.type) {
     case 'requestVote':
-      return Buffer.from(
+      return (
         `{"term":${request.term},"candidate_id":${request.candidateId},` +
-          `"last_log_index":${request.lastLogIndex},"last_log_term":${request.lastLogTerm}` +
-          `${request.isTransfer ? ',"leadership_transfer":true' : ''}}\n`,
-        'latin1',
+        `"last_log_index":${request.lastLogIndex},"last_log_term":${request.lastLogTerm}` +
+        `${request.isTransfer ? ',"leadership_transfer":true' : ''}}\n`
       );
     case 'preVote':
-      return Buffer.from(
+      return (
         `{"next_term":${request.nextTerm},"candidate_id":${request.candidateId},` +
-          `"last_log_index":${request.lastLogIndex},"last_log_term":${request.lastLogTerm}}\n`,
-        'latin1',
+        `"last_log_index":${request.lastLogIndex},"last_log_term":${request.lastLogTerm}}\n`
       );
     case 'appendEntries':
-      return Buffer.from(
+      return (
         `{"term":${request.term},"leader_id":${request.leaderId},` +
-          `"prev_log_index":${request.prevLogIndex},"prev_log_term":${request.prevLogTerm},` +
-          `"entries":[${request.entries.map(encodeEntry).join(',')}],"commit_index":${request.leaderCommit}}\n`,
-        'latin1',
+        `"prev_log_index":${request.prevLogIndex},"prev_log_term":${request.prevLogTerm},` +
+        `"entries":[${request.entries.map(encodeEntry).join(',')}],"commit_index":${request.leaderCommit}}\n`
       );
     case 'installSnapshot':
-      return Buffer.from(
+      return (
         `{"term":${request.term},"leader_id":${request.leaderId},` +
-          `"last_included_index":${request.lastIncludedIndex},` +
-          `"last_included_term":${request.lastIncludedTerm},"offset":${request.offset},` +
-          `"data":"${toBase64(request.data)}"}\n`,
-        'latin1',
+        `"last_included_index":${request.lastIncludedIndex},` +
+        `"last_included_term":${request.lastIncludedTerm},"offset":${request.offset},` +
+        `"data":"${toBase64(request.data)}"}\n`
       );
     case 'timeoutNow':
-      return Buffer.from(`{"term":${request.term},"leader_id":${request.leaderId}}\n`, 'latin1');
+      return `{"term":${request.term},"leader_id":${request.leaderId}}\n`;
     default:
       return assertNever(request, 'request');
   }
@@ -59,30 +63,25 @@ function toBase64({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('base64');
 }
 
-export function encodeResponse(response: Response): Buffer {
+function formatResponse(response: Response): string {
   switch (response.type) {
     case 'requestVoteResponse':
-      return Buffer.from(`{"term":${response.term},"vote_granted":${response.voteGranted}}\n`, 'latin1');
+      return `{"term":${response.term},"vote_granted":${response.voteGranted}}\n`;
     case 'preVoteResponse':
-      return Buffer.from(
+      return (
         `{"term":${response.term},"vote_granted":${response.voteGranted}` +
-          `${response.removedAt === undefined ? '' : `,"removed_at":${response.removedAt}`}}\n`,
-        'latin1',
+        `${response.removedAt === undefined ? '' : `,"removed_at":${response.removedAt}`}}\n`
       );
     case 'installSnapshotResponse':
-      return Buffer.from(
-        `{"term":${response.term},"success":${response.success},"received_bytes":${response.receivedBytes}}\n`,
-        'latin1',
-      );
+      return `{"term":${response.term},"success":${response.success},"received_bytes":${response.receivedBytes}}\n`;
     case 'timeoutNowResponse':
-      return Buffer.from(`{"term":${response.term}}\n`, 'latin1');
+      return `{"term":${response.term}}\n`;
     case 'appendEntriesResponse':
-      return Buffer.from(
+      return (
         `{"term":${response.term},"success":${response.success}` +
-          `${response.unapplied === undefined ? '' : `,"unapplied":${response.unapplied}`}` +
-          `${response.spareBytes === undefined ? '' : `,"spare_bytes":${response.spareBytes}`}` +
-          `${encodeConflict(response.conflict)}}\n`,
-        'latin1',
+        `${response.unapplied === undefined ? '' : `,"unapplied":${response.unapplied}`}` +
+        `${response.spareBytes === undefined ? '' : `,"spare_bytes":${response.spareBytes}`}` +
+        `${encodeConflict(response.conflict)}}\n`
       );
     default:
       return assertNever(response, 'response');
@@ -112,8 +111,6 @@ export function createEmptyResponse(type: RequestType): Response {
       return assertNever(type, 'request type');
   }
 }
-
-type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Thrown for an invalid body. It is always caught in this file. */
 class MalformedMessage extends Error {

@@ -84,13 +84,7 @@ interface Peer {
   otherClusterSize: number;
 }
 
-interface PeerSummary {
-  readonly member: Member;
-  readonly admitsThisNode: boolean;
-  readonly otherClusterSize: number;
-}
-
-type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
+type Peers = ReadonlyMap<NodeId, Readonly<Peer>>;
 
 /**
  * Exchanges messages with peers over any `Wire`, and decides which nodes to accept messages from (`decideAdmission`).
@@ -457,7 +451,7 @@ export class PeerTransport implements Transport {
 }
 
 /** Returns the member list, and the number of members that accept this node, including itself. */
-function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummaries): ClusterDescription {
+function summarizeLocalCluster(selfMember: Member | undefined, peers: Peers): ClusterDescription {
   const others = [...peers.values()];
   const members = [...(selfMember === undefined ? [] : [selfMember]), ...others.map(({ member }) => member)]
     .sort((a, b) => compareNodeIds(a.id, b.id))
@@ -473,7 +467,7 @@ function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummar
  * Some members may have been bootstrapped as another cluster. Returns true if the remaining members are not a majority,
  * or do not outnumber that cluster. A node with an empty log then stops, so that at most one cluster continues.
  */
-function isOutnumbered(peers: PeerSummaries, isQuorum: (includes: (id: NodeId) => boolean) => boolean): boolean {
+function isOutnumbered(peers: Peers, isQuorum: (includes: (id: NodeId) => boolean) => boolean): boolean {
   const otherClusterSizes = [...peers.values()].map((peer) => peer.otherClusterSize);
   const remainingMemberCount = 1 + otherClusterSizes.filter((size) => size === 0).length;
   return !isQuorum((id) => !peers.get(id)?.otherClusterSize) || Math.max(...otherClusterSizes) >= remainingMemberCount;

@@ -23,7 +23,16 @@ import {
 import { encodeHello, parseHello } from './hello-header.ts';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, type RequestType } from './message-json.ts';
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
-import type { Accept, Dial, Stream, Wire, WireMessage, WireReply } from './wire.ts';
+import {
+  type Accept,
+  type Dial,
+  LOST_REPLY,
+  type Stream,
+  type Wire,
+  type WireMessage,
+  type WireMessageHandler,
+  type WireReply,
+} from './wire.ts';
 
 /**
  * The kinds of frames (messages on a stream). A frame's `kind` byte is an index into this list.
@@ -46,8 +55,6 @@ const WAITING_BYTES_MAX = 2 * STREAM_FRAME_BYTES_MAX;
 
 /** Two streams for each member, and as many again for nodes that are not members yet. */
 const STREAMS_MAX = 4 * MEMBERS_MAX;
-
-const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
  * Sends pipelined messages over persistent connections. Each peer has two: `bulk` for entries and snapshots, and
@@ -74,7 +81,7 @@ export class StreamWire implements Wire {
       this.#clock.soon(() => onReply(LOST_REPLY));
       return;
     }
-    stream.send(wireMessage, { onReply, sentMs: this.#clock.nowMs() });
+    stream.send(wireMessage, this.#clock.nowMs(), onReply);
     this.#cancelSweepTimer ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 
@@ -112,12 +119,8 @@ export class StreamWire implements Wire {
   }
 }
 
-interface SendContext {
+interface PendingReply {
   readonly onReply: (reply: WireReply) => void;
-  readonly sentMs: number;
-}
-
-interface PendingReply extends Pick<SendContext, 'onReply'> {
   /** Undefined for a greeting. */
   readonly requestType: RequestType | undefined;
   readonly dataBytes: number;
@@ -147,7 +150,7 @@ class PeerStream {
     return this.#pending.size < PEER_REQUESTS_MAX && this.#stream.waitingBytes < WAITING_BYTES_MAX;
   }
 
-  send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
+  send({ hello, message }: WireMessage, sentMs: number, onReply: PendingReply['onReply']): void {
     // Open the connection with a greeting, because a peer accepts long frames only after it has accepted a first
     // message. No request has the id 0, so the reply is ignored. Only a leader sends bulk messages.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
@@ -220,14 +223,14 @@ export interface StreamServerEvents {
  */
 export function serveStream(
   accept: Accept,
-  receive: (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void,
+  receive: WireMessageHandler,
   events: Partial<StreamServerEvents> = {},
 ): void {
   const reader = new StreamFrameReader(SMALL_BODY_BYTES_MAX);
   let isAdmitted = false;
   let peerHello: Hello | undefined;
   const sendReply = (id: number, reply: WireReply): void => {
-    writer.writeReply(id, reply);
+    if (reply.hello !== undefined) writer.write(reply.hello, toReplyFrame(id, reply));
     if (isAdmitted || reply.type !== 'answered') return;
     isAdmitted = true;
     reader.setFrameLimit(STREAM_FRAME_BYTES_MAX);
@@ -280,10 +283,6 @@ class FrameWriter {
       this.#stream.write(encodeStreamFrame(createFrame('hello', 0, encodeUtf8(encodeHello(hello)))));
     }
     this.#stream.write(encodeStreamFrame(frame));
-  }
-
-  writeReply(id: number, reply: WireReply): void {
-    if (reply.hello !== undefined) this.write(reply.hello, toReplyFrame(id, reply));
   }
 }
 

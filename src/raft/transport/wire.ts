@@ -25,6 +25,10 @@ export type WireReply =
   /** No valid response. The message may have arrived. */
   | { readonly type: 'lost'; readonly hello: Hello | undefined };
 
+export const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
+
+export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
+
 /** Delivers messages to peers: over HTTP, over streams or within a process. */
 export interface Wire {
   /** Calls `onReply` exactly once, asynchronously. Times out after `PEER_TIMEOUT_MS`, or later for large data. */

@@ -6,10 +6,10 @@ import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../../src/raft/model/brands.ts
 import type { LocalIdentity } from '../../../src/raft/ports.ts';
 import type { RaftService, ServiceStatus } from '../../../src/raft/service.ts';
 import { READ_TYPED } from '../../../src/raft/service.ts';
-import { createPeerRoutes, type WireMessageHandler } from '../../../src/raft/transport/http-wire.ts';
+import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
 import { wrapSocket } from '../../../src/raft/transport/socket-stream.ts';
 import { serveStream } from '../../../src/raft/transport/stream-wire.ts';
-import type { WireReply } from '../../../src/raft/transport/wire.ts';
+import type { WireMessageHandler, WireReply } from '../../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 
 export function identity(id: string, clusterId = 'cluster-a', incarnation = `incarnation-${id}`): LocalIdentity {
