@@ -2,6 +2,7 @@
 // the log that makes all nodes apply an entry the same way, whatever release they run.
 
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
 import {
@@ -63,8 +64,8 @@ const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
 export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
-  const fields = parseJsonFields(text);
-  return fields && parseLeaseQuery(fields);
+  const fields = tryParseJson(text);
+  return isRecord(fields) ? parseLeaseQuery(fields) : undefined;
 }
 
 /** Parses a command in JSON or text form (`put KEY VALUE`). Never throws, and is deterministic. */
@@ -74,10 +75,9 @@ export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCo
   const text = tryDecodeUtf8(bytes);
   if (text === undefined) return rejectCommand('the command is not UTF-8');
   if (!JSON_START_PATTERN.test(text)) return parseTextCommand(text, level);
-  const fields = parseJsonFields(text);
-  return fields === undefined
-    ? rejectCommand('the command begins with { but is not valid JSON')
-    : parseJsonCommand(fields, level);
+  const fields = tryParseJson(text);
+  if (!isRecord(fields)) return rejectCommand('the command begins with { but is not valid JSON');
+  return parseJsonCommand(fields, level);
 }
 
 const JSON_START_PATTERN = /^\s*\{/;
@@ -147,19 +147,8 @@ function stripLineBreak(text: string): string {
   return text.endsWith('\n') ? text.slice(0, -1) : text;
 }
 
-function parseJsonFields(text: string): CommandFields | undefined {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // The caller handles invalid JSON.
-    return undefined;
-  }
-}
-
 function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand {
-  const op = fields.op;
-  const key = fields.key;
-  const value = fields.value;
+  const { op, key, value } = fields;
   switch (op) {
     case 'put':
       if (!hasOnlyFields(fields, ['op', 'key', 'value']) || typeof key !== 'string' || typeof value !== 'string') {

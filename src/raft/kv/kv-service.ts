@@ -1,11 +1,12 @@
+import { RaftError } from '../../lib/errors.ts';
 import { STATS_LOCKS_MAX } from '../../lib/limits.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
+import type { Consistency, QueryOptions } from '../service.ts';
 import type { StateMachine } from '../state-machine.ts';
-import { startsLikePut } from './kv-command.ts';
+import { startsLikePut, tryParseLeaseQuery } from './kv-command.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { LockWaiters } from './lock-waits.ts';
-import { executeQuery } from './queries.ts';
 import { ReservationGuard, StopReservations } from './reservations.ts';
 
 /**
@@ -18,7 +19,28 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
   const lockWaits = new LockWaiters(deps);
   const reservations = new StopReservations(deps);
   const reservationGuard = new ReservationGuard(deps);
-  const queryDeps = { ...deps, leaseExpiry, lockWaits, reservationGuard };
+
+  /**
+   * Implements `RaftService.query`. Lease renewals and waits for a lock are queries too. They are handled here because
+   * they need a clock, which a state machine must not use. `host.read` runs a linearizable query on the leader.
+   */
+  async function executeQuery(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array> {
+    const parsed = tryParseLeaseQuery(query);
+    const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
+    if (leaseQuery?.op === 'renew') {
+      if (options.isReadOnly === true) throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
+      if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
+      // Only an admin may renew the lease of a stop reservation.
+      if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
+      return await host.read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
+    }
+    // A `lease` query asks whether a lease holds its lock. The contacted node waits for that; the leader does not wait
+    // again for a forwarded query.
+    if (leaseQuery?.op === 'lease' && options.forwarded !== true)
+      await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
+    return consistency === 'stale' ? machine.query(query) : await host.read(query, options);
+  }
+
   return {
     applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
@@ -28,7 +50,7 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
     // A snapshot has replaced the leases, so drop their timers. On a leader, `syncWithLeadership` starts new ones.
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
-    query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),
+    query: executeQuery,
     // `screen` stops non-admin clients from changing reservations. A put cannot change one, so it skips the check.
     needsScreening: (command) => !startsLikePut(command),
     screen: (command, options) => reservationGuard.screen(command, options),

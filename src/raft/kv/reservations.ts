@@ -8,9 +8,9 @@ import { hasRecentContact } from '../core/peers.ts';
 import { containsId, getVoterIds, isQuorum } from '../core/quorum.ts';
 import type { NodeId } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
-import type { LockHolder } from '../model/lock.ts';
 import {
   formatReservationName,
+  type LockHolder,
   parseReservationName,
   RESERVATION_PREFIX,
   type ReservedNode,

@@ -1,3 +1,4 @@
+import { isObjectOrArray } from '../../lib/json.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import type { Condition, Write } from '../model/transaction.ts';
 import {
@@ -45,7 +46,7 @@ function rejectInvalidChanges(changes: readonly Write[]): ParseResult<never> | u
 }
 
 function isCondition(candidate: unknown): candidate is Condition {
-  if (!isObject(candidate) || Object.keys(candidate).length !== 2) return false;
+  if (!isObjectOrArray(candidate) || Object.keys(candidate).length !== 2) return false;
   const { key, value, index, exists, lock, token } = candidate;
   if (typeof lock === 'string') return isIntegerInRange(token);
   return (
@@ -54,13 +55,9 @@ function isCondition(candidate: unknown): candidate is Condition {
 }
 
 function isWrite(candidate: unknown): candidate is Write {
-  if (!isObject(candidate) || typeof candidate.key !== 'string') return false;
+  if (!isObjectOrArray(candidate) || typeof candidate.key !== 'string') return false;
   if (candidate.op === 'delete') return hasOnlyFields(candidate, ['op', 'key']);
   return (
     candidate.op === 'put' && typeof candidate.value === 'string' && hasOnlyFields(candidate, ['op', 'key', 'value'])
   );
-}
-
-function isObject(value: unknown): value is CommandFields {
-  return typeof value === 'object' && value !== null;
 }
