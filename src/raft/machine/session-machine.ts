@@ -2,7 +2,8 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
-import type { LogIndex, Term } from '../model/brands.ts';
+import type { LogIndex } from '../model/brands.ts';
+import type { Entry } from '../model/entry.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
 import type { SessionPlace } from '../model/session-command.ts';
 import { ApplyError, diagnoseApplyException, diagnoseApplyResult } from './apply-error.ts';
@@ -29,11 +30,6 @@ const HASHED_BYTES_MAX = 1024 * 1024;
 
 /** The state machine's response and the entry that produced it, or why a committed command was not applied. */
 export type ApplyResult = Exclude<SessionDecision, { readonly type: 'apply' }>;
-
-export interface EntryPosition {
-  readonly index: LogIndex;
-  readonly term: Term;
-}
 
 /**
  * Adds client sessions to a state machine: a retried command gets its earlier response and is not applied again.
@@ -121,7 +117,7 @@ export class SessionMachine {
 
   /** Applies a command in a session, unless it was applied before or is refused. */
   applyInSession(
-    { index, term }: EntryPosition,
+    { index, term }: Pick<Entry, 'index' | 'term'>,
     { place, command }: { readonly place: SessionPlace | Format1Place; readonly command: Uint8Array },
     level = 0,
     timeMs = 0,
@@ -155,10 +151,9 @@ export class SessionMachine {
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
     if (this.#isTooLargeToHash || !this.#supportsSnapshots) return undefined;
-    const snapshot = this.#machine.snapshot?.() ?? [];
     let hash = INITIAL_HASH;
     let bytes = 0;
-    for (const chunk of snapshot instanceof Uint8Array ? [snapshot] : snapshot) {
+    for (const chunk of this.#takeMachineSnapshot() ?? []) {
       bytes += chunk.length;
       if (bytes > HASHED_BYTES_MAX) {
         this.#isTooLargeToHash = true;
@@ -171,18 +166,19 @@ export class SessionMachine {
 
   /** If `isSnapshotLive`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
   listLiveChunks(): Iterable<Uint8Array> | undefined {
-    const snapshot = this.isSnapshotLive ? this.#machine.snapshot?.() : undefined;
-    return snapshot instanceof Uint8Array ? [snapshot] : snapshot;
+    return this.isSnapshotLive ? this.#takeMachineSnapshot() : undefined;
   }
 
   /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `canSnapshot`. */
   snapshot(): Iterable<Uint8Array> | undefined {
-    const machineSnapshot = this.canSnapshot ? this.#machine.snapshot?.() : undefined;
-    if (machineSnapshot === undefined) return undefined;
-    return concatSnapshotParts(
-      encodeSessions(this.#table.exportState()),
-      machineSnapshot instanceof Uint8Array ? [machineSnapshot] : machineSnapshot,
-    );
+    const machineChunks = this.canSnapshot ? this.#takeMachineSnapshot() : undefined;
+    if (machineChunks === undefined) return undefined;
+    return concatSnapshotParts(encodeSessions(this.#table.exportState()), machineChunks);
+  }
+
+  #takeMachineSnapshot(): Iterable<Uint8Array> | undefined {
+    const snapshot = this.#machine.snapshot?.();
+    return snapshot instanceof Uint8Array ? [snapshot] : snapshot;
   }
 
   /** Throws `damaged`, or `configuration` for another machine's snapshot. The state is then unchanged. */

@@ -1,4 +1,4 @@
-import { areBytesEqual, concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, concatBytes, encodeUtf8, getUint32, getUint64, setUint32, setUint64 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { logIndex, term } from '../model/brands.ts';
 import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
@@ -89,12 +89,10 @@ function readCachedResponse(reader: SnapshotReader): CachedResponse {
 /** Reads the fields in order. Throws `damaged` if the bytes end too early. */
 class SnapshotReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   #offset = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   readBytes(length: number): Uint8Array {
@@ -105,15 +103,11 @@ class SnapshotReader {
   }
 
   readUint32(): number {
-    const start = this.#offset;
-    this.readBytes(4);
-    return this.#view.getUint32(start, true);
+    return getUint32(this.readBytes(4), 0);
   }
 
   readUint64(): number {
-    const start = this.#offset;
-    this.readBytes(8);
-    const value = Number(this.#view.getBigUint64(start, true));
+    const value = getUint64(this.readBytes(8), 0);
     if (!Number.isSafeInteger(value)) throw createDamagedError('it contains a number above 2^53-1');
     return value;
   }
@@ -133,13 +127,13 @@ class SnapshotReader {
 
 function encodeUint32(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
-  new DataView(bytes.buffer).setUint32(0, value, true);
+  setUint32(bytes, 0, value);
   return bytes;
 }
 
 function encodeUint64(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(value), true);
+  setUint64(bytes, 0, value);
   return bytes;
 }
 
