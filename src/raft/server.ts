@@ -16,7 +16,7 @@ import type { ServerOptions } from './runtime/server-options.ts';
 import { buildNodeProgress, describeOutdatedData, getKnownMembers } from './runtime/telemetry/server-status.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
 import { StatsRecorder } from './runtime/telemetry/stats-recorder.ts';
-import { createServerNotRunningError, validateInitialMembers } from './runtime/validation.ts';
+import { validateInitialMembers } from './runtime/validation.ts';
 import { toWaitLimits } from './runtime/waiting.ts';
 import type {
   ClientCommand,
@@ -270,7 +270,7 @@ export class Server implements RaftService {
       name: this.#options.name,
       levelMax,
       commands: machine.commandSet?.names,
-      level: () => this.#runningServer?.level ?? snapshot?.info.level ?? 0,
+      level: () => this.#runningServer?.clusterLevel.current ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,
       members: getKnownMembers(core),
@@ -310,7 +310,7 @@ export class Server implements RaftService {
   }
 
   #requireRunning(): RunningServer {
-    if (this.#runningServer === undefined) throw createServerNotRunningError();
+    if (this.#runningServer === undefined) throw new RaftError('stopping', 'This node is not running.');
     return this.#runningServer;
   }
 }

@@ -31,12 +31,7 @@ import type { PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
 import { getLeaderHint } from './telemetry/server-status.ts';
-import {
-  createNoKnownLeaderError,
-  createSnapshotUnsupportedError,
-  createStateFullError,
-  validateClientCommand,
-} from './validation.ts';
+import { createNoKnownLeaderError, createStateFullError, validateClientCommand } from './validation.ts';
 import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientRequestsDeps {
@@ -219,7 +214,11 @@ export class ClientRequests {
     // Read the last applied log position and take the snapshot with no `await` in between, so that they match.
     const { position } = applier;
     const state = machine.snapshot();
-    if (state === undefined) throw createSnapshotUnsupportedError();
+    if (state === undefined) {
+      throw new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
+        suggestions: ['Add snapshot() and restore() to it.'],
+      });
+    }
     const info = { clusterId: self.clusterId, ...position };
     return { info, state: machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state };
   }
@@ -451,15 +450,7 @@ function isLeaderChangeError({ code }: RaftError): boolean {
 async function validateSeries(
   commands: readonly ClientCommand[],
   options: RequestOptions,
-  {
-    machine,
-    clusterLevel,
-    machineService,
-  }: {
-    readonly machine: Pick<SessionMachine, 'correctCommand'>;
-    readonly clusterLevel: Pick<ClusterLevel, 'supportsCommand' | 'requireSupport'>;
-    readonly machineService: Pick<MachineService, 'needsScreening' | 'screen'>;
-  },
+  { machine, clusterLevel, machineService }: ClientRequestsDeps,
 ): Promise<ValidatedSeries> {
   const accepted: ClientCommand[] = [];
   try {

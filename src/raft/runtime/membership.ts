@@ -5,16 +5,10 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { hasReplacedDataDir } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
-import { listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
+import { type Configuration, listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
 import type { Connection, IdentifiedNode, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
-
-/** The members after a requested change. New members are identified by their data directory (`incarnation`). */
-export interface TargetMembers {
-  readonly voters: readonly Member[];
-  readonly learners: readonly Member[];
-}
 
 /** Throws `usage` if the requested membership is invalid. */
 export function validateMembershipRequest({ voters, learners }: MembershipRequest): void {
@@ -46,7 +40,7 @@ export async function identifyMembers(
     readonly peerMemory: PeerMemory;
     readonly clusterLevel: Pick<ClusterLevel, 'current' | 'enabledCommands'>;
   },
-): Promise<TargetMembers> {
+): Promise<Pick<Configuration, 'voters' | 'learners'>> {
   const currentMembers = new Map(
     listAllMembers(context.core.configuration).map((existingMember) => [existingMember.id, existingMember]),
   );

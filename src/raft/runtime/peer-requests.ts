@@ -42,7 +42,6 @@ export class PeerRequests implements TransportHandlers {
     this.#deps = deps;
   }
 
-  /** Handles a peer's request. `isReachable` is whether this node can also connect to that peer. */
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void {
     const { driver, recorder, snapshotTransfer } = this.#deps;
     recorder.recordPeerMessage(from);
@@ -72,22 +71,16 @@ export class PeerRequests implements TransportHandlers {
     this.#deps.driver.enqueue({ type: 'lost', to, requestId });
   }
 
-  /** Handles the header of a peer's message (`Hello`), which reports the peer's identity and progress. */
   progressed(hello: Hello): void {
     this.#deps.recorder.recordHello(hello);
     this.#deps.clusterLevel.onHello(hello);
     this.#deps.stateHashes.compare(hello);
   }
 
-  /** Passes the core a peer's verdict on whether this node has lost data. */
   compared(judgingPeer: NodeId, verdict: Finding, basis?: FindingBasis): void {
     this.#deps.driver.enqueue({ type: 'compared', by: judgingPeer, finding: verdict, ...basis });
   }
 
-  /**
-   * Handles an identity conflict. `twin`: another process uses this node's id. `foreign`: the peer belongs to another
-   * cluster. `outnumbered`: like `foreign`, but this node is probably the misconfigured one.
-   */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {
     if (kind === 'twin') this.#deps.onFailure(createDuplicateNodeError(reason));
     else this.#handleOtherCluster(peer, reason, kind === 'outnumbered');

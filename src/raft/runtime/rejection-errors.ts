@@ -3,7 +3,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ChangeRefusal, RejectReason, TransferRejectReason } from '../core/effects.ts';
-import type { LogIndex } from '../model/brands.ts';
 
 /** Creates the error for a command or read that was definitely not executed. */
 export function createRejectionError(reason: RejectReason): RaftError {
@@ -46,7 +45,11 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
       );
     // The request named a configuration index (`expectIndex`) that is no longer the latest.
     case 'expectation-failed':
-      return createStaleConfigurationError(refusal.index);
+      return new RaftError(
+        'answered-no',
+        `The configuration has changed: its index is now ${refusal.index}. This change was not made.`,
+        { suggestions: ['raft config get   # shows the current members'] },
+      );
     case 'quorum-at-risk':
       return new RaftError(
         'quorum-at-risk',
@@ -69,14 +72,6 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
         { suggestions: ['raft status   # shows whether they are running'] },
       );
   }
-}
-
-function createStaleConfigurationError(index: LogIndex): RaftError {
-  return new RaftError(
-    'answered-no',
-    `The configuration has changed: its index is now ${index}. This change was not made.`,
-    { suggestions: ['raft config get   # shows the current members'] },
-  );
 }
 
 export function createTransferRejectionError(reason: TransferRejectReason): RaftError {

@@ -1,6 +1,12 @@
 import { assertNever } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, LOG_PAGE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
+import {
+  APPEND_BYTES_MAX,
+  APPEND_ENTRIES_MAX,
+  LOG_PAGE_BYTES_MAX,
+  MACHINE_STATE_BYTES_MAX,
+  SNAPSHOT_LOG_BYTES_MIN,
+} from '../../lib/limits.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
@@ -9,23 +15,21 @@ import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts'
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
-import type { Clock, Connection, LogStore, OpenedStore } from '../ports.ts';
+import type { Clock, Connection, OpenedStore } from '../ports.ts';
 import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, createInitialPosition } from './applier.ts';
 import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
-import { createDefaultService } from './default-service.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
-import { FreeSpace } from './maintenance/free-space.ts';
 import { LogMaintenance } from './maintenance/log-maintenance.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
 import { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
-import { Snapshotter } from './maintenance/snapshotter.ts';
+import { FreeSpace, Snapshotter } from './maintenance/snapshotter.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
-import { getStateBytesMax, type ServerOptions } from './server-options.ts';
+import type { ServerOptions } from './server-options.ts';
 import { SharedReads } from './shared-reads.ts';
 import {
   buildServerStatus,
@@ -35,7 +39,6 @@ import {
 } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
-import { createNodeRemovedError } from './validation.ts';
 import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
@@ -55,13 +58,6 @@ export interface RunningServerDeps {
   requestStop(reason: RaftError): void;
 }
 
-interface LogPageDeps {
-  readonly core: Pick<CoreState, 'durableIndex' | 'leaderId' | 'leaderCommit' | 'commitIndex'>;
-  readonly applier: Pick<Applier, 'lastApplied'>;
-  readonly machine: Pick<SessionMachine, 'hash'>;
-  readonly store: Pick<LogStore, 'read' | 'firstIndex'>;
-}
-
 /** Creates the components of a running server, and routes the callbacks of the driver and the applier to them. */
 export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
@@ -79,6 +75,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #logMaintenance: LogMaintenance;
   readonly #diskCheck: DiskCheck;
   readonly #scrubber: Scrubber;
+  readonly #stateBytesMax: number;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
@@ -98,6 +95,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const host = this.#createMachineHost(deps, applier);
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
     this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
+    this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.requests = new ClientRequests({
       ...sharedDeps,
       connection,
@@ -106,7 +104,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       clusterLevel,
       machineService: this.machineService,
       sharedReads: this.#sharedReads,
-      stateBytesMax: getStateBytesMax(options),
+      stateBytesMax: this.#stateBytesMax,
     });
     this.watches = new Watches({
       ...sharedDeps,
@@ -133,14 +131,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       snapshotTransfer: new SnapshotTransfer(sharedDeps),
       onFailure,
     });
-    this.#logMaintenance = new LogMaintenance(core, store, logger);
+    this.#logMaintenance = new LogMaintenance(sharedDeps);
     this.#diskCheck = new DiskCheck(sharedDeps);
     this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure });
-  }
-
-  /** The cluster's feature level (the version of its rules for applying entries), as applied on this node. */
-  get level(): number {
-    return this.#applier.level;
   }
 
   start(): void {
@@ -183,8 +176,35 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return buildServerStatus({ name: options.name, core, self, peerMemory, applier: this.#applier });
   }
 
-  readLog(from: LogIndex): Promise<LogPage> {
-    return readCommittedPage({ ...this.#deps, store: this.#deps.storage.store, applier: this.#applier }, from);
+  /** Implements `RaftService.readLog`. */
+  async readLog(from: LogIndex): Promise<LogPage> {
+    const { core, machine } = this.#deps;
+    const { store } = this.#deps.storage;
+    const { lastApplied } = this.#applier;
+    const hashAtLastApplied = from > lastApplied ? undefined : tryHash(machine);
+    const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
+    const entries: Entry[] = [];
+    let nextIndex: number = from;
+    // Beyond `durableIndex`, the disk may still contain entries from a former leader.
+    const countRemaining = () => Math.min(lastApplied, core.durableIndex) - nextIndex + 1;
+    for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
+      const batch = await store.read(
+        logIndex(nextIndex),
+        APPEND_BYTES_MAX,
+        Math.min(APPEND_ENTRIES_MAX, countRemaining()),
+      );
+      if (batch.length === 0) break;
+      for (const entry of batch) bytes += entry.command.length;
+      entries.push(...batch);
+      nextIndex += batch.length;
+    }
+    if (entries.length === 0 && from < store.firstIndex())
+      throw new RaftError(
+        'compacted',
+        `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
+      );
+    // The hash describes the state at `lastApplied`, so only the page that ends at that index carries the hash.
+    return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
   }
 
   /** Makes a test write if the disk has been idle, so that `getStats` can report whether the disk accepts writes. */
@@ -193,7 +213,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   getStats(): ServiceStats {
-    const { options, machine, recorder, core, storage, connection, stateHashes } = this.#deps;
+    const { machine, recorder, core, storage, connection, stateHashes } = this.#deps;
     const { failure, elapsedMs: testWriteElapsedMs } = this.#diskCheck;
     const disk = {
       logBytes: storage.store.logBytes(),
@@ -213,7 +233,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(links === undefined ? {} : { links }),
-      ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: getStateBytesMax(options) } }),
+      ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: this.#stateBytesMax } }),
     };
   }
 
@@ -319,6 +339,26 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 }
 
+/** Creates the `MachineService` (a machine's unreplicated part) for a machine without one. It only serves queries. */
+function createDefaultService(machine: SessionMachine, host: MachineHost): MachineService {
+  return {
+    applied: () => {},
+    progressed: () => {},
+    replaced: () => {},
+    maintain: async () => {},
+    query: async (query, consistency, options) =>
+      consistency === 'stale' ? machine.query(query) : await host.read(query, options),
+    needsScreening: () => false,
+    screen: async (command) => command,
+    reserveStop: async () => {
+      throw new RaftError('unsupported', 'Reservations need the key-value store.');
+    },
+    listReservedIds: () => [],
+    getStats: () => ({ leases: 0, locks: { count: 0, first: [] } }),
+    stop: () => {},
+  };
+}
+
 /** Runs `work` now, and again `pauseMs` after each run, until the returned function is called. */
 function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void>): () => void {
   let isStopped = false;
@@ -334,37 +374,18 @@ function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void
   };
 }
 
-/** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
-async function readCommittedPage({ core, applier, machine, store }: LogPageDeps, from: LogIndex): Promise<LogPage> {
-  const { lastApplied } = applier;
-  const hashAtLastApplied = from > lastApplied ? undefined : tryHash(machine);
-  const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
-  const entries: Entry[] = [];
-  let nextIndex: number = from;
-  // Beyond `durableIndex`, the disk may still contain entries from a former leader.
-  const countRemaining = () => Math.min(lastApplied, core.durableIndex) - nextIndex + 1;
-  for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
-    const batch = await store.read(
-      logIndex(nextIndex),
-      APPEND_BYTES_MAX,
-      Math.min(APPEND_ENTRIES_MAX, countRemaining()),
-    );
-    if (batch.length === 0) break;
-    for (const entry of batch) bytes += entry.command.length;
-    entries.push(...batch);
-    nextIndex += batch.length;
-  }
-  if (entries.length === 0 && from < store.firstIndex())
-    throw new RaftError('compacted', `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`);
-  // The hash describes the state at `lastApplied`, so only the page that ends at that index carries the hash.
-  return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
-}
-
 /** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
-function tryHash(machine: LogPageDeps['machine']): number | undefined {
+function tryHash(machine: SessionMachine): number | undefined {
   try {
     return machine.hash();
   } catch {
     return undefined;
   }
+}
+
+/** Creates the stop reason of a node that was removed from the cluster. This is not a failure. */
+function createNodeRemovedError(index: LogIndex): RaftError {
+  return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`, {
+    suggestions: ['To add it again, let it join with an empty data directory.'],
+  });
 }

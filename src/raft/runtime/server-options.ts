@@ -1,4 +1,3 @@
-import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { BuiltInMachine } from '../built-in-machine.ts';
 import type { Role } from '../core/effects.ts';
@@ -37,8 +36,4 @@ export interface ServerOptions {
    * in the data directory, or if the node joins an existing cluster.
    */
   openStore(members: readonly PeerAddress[] | undefined): Promise<OpenedStore>;
-}
-
-export function getStateBytesMax({ stateBytesMax = MACHINE_STATE_BYTES_MAX }: ServerOptions): number {
-  return stateBytesMax;
 }

@@ -1,10 +1,10 @@
-// Validates initial members and client commands, and creates errors that several parts of the runtime share.
+// Validates initial members and client commands, and creates the errors for requests that a node refuses.
 
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { suggestLargerHeap } from '../../lib/state-limit.ts';
-import type { LogIndex, NodeId } from '../model/brands.ts';
+import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import { type SessionPlace, validateSessionPlace } from '../model/session-command.ts';
 
@@ -52,22 +52,5 @@ export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined
   return new RaftError('no-leader', 'There is no leader. The request was not processed.', {
     suggestions: ['raft status   # shows which nodes are down'],
     ...(lastKnownLeader === undefined ? {} : { leader: lastKnownLeader }),
-  });
-}
-
-export function createSnapshotUnsupportedError(): RaftError {
-  return new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
-    suggestions: ['Add snapshot() and restore() to it.'],
-  });
-}
-
-export function createServerNotRunningError(): RaftError {
-  return new RaftError('stopping', 'This node is not running.');
-}
-
-/** Creates the stop reason of a node that was removed from the cluster. This is not a failure. */
-export function createNodeRemovedError(index: LogIndex): RaftError {
-  return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`, {
-    suggestions: ['To add it again, let it join with an empty data directory.'],
   });
 }

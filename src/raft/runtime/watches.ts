@@ -49,7 +49,9 @@ export class Watches {
       if (this.#isStopped) throw createStoppingError();
       if (from <= applier.lastApplied && from < history.oldestIndex)
         throw createCompactedError(from, history.oldestIndex);
-      const watch: OpenWatch = new OpenWatch(this.#deps, history, selector, {
+      const watch: OpenWatch = new OpenWatch(this.#deps, {
+        history,
+        selector,
         from,
         allowsMultiKeyEntries: options.together === true,
         onClose: () => this.#openWatches.delete(watch),
@@ -78,34 +80,27 @@ export class Watches {
   }
 }
 
+interface Subscription {
+  readonly history: ChangeHistory;
+  readonly selector: ChangeSelector;
+  readonly from: LogIndex;
+  readonly allowsMultiKeyEntries: boolean;
+  onClose(): void;
+}
+
 class OpenWatch implements Watch {
   readonly #deps: WatchesDeps;
-  readonly #history: ChangeHistory;
-  readonly #selector: ChangeSelector;
-  readonly #allowsMultiKeyEntries: boolean;
-  readonly #onClose: () => void;
+  readonly #subscription: Subscription;
   /** Changes before this index have been delivered. */
   #nextIndex: LogIndex;
   /** `new` until the first `next`; `closed` by the reader; `stopped` because the node is stopping. */
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
   #resolveWait: () => void = () => {};
 
-  constructor(
-    deps: WatchesDeps,
-    history: ChangeHistory,
-    selector: ChangeSelector,
-    {
-      from,
-      allowsMultiKeyEntries,
-      onClose,
-    }: { readonly from: LogIndex; readonly allowsMultiKeyEntries: boolean; readonly onClose: () => void },
-  ) {
+  constructor(deps: WatchesDeps, subscription: Subscription) {
     this.#deps = deps;
-    this.#history = history;
-    this.#selector = selector;
-    this.#nextIndex = from;
-    this.#allowsMultiKeyEntries = allowsMultiKeyEntries;
-    this.#onClose = onClose;
+    this.#subscription = subscription;
+    this.#nextIndex = subscription.from;
   }
 
   /** Waits for changes, or returns an empty heartbeat update. The first call does not wait. Undefined once closed. */
@@ -127,7 +122,7 @@ class OpenWatch implements Watch {
   close(): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
-    this.#onClose();
+    this.#subscription.onClose();
     this.#resolveWait();
   }
 
@@ -143,10 +138,11 @@ class OpenWatch implements Watch {
   #readPage(): { readonly changes: readonly Change[]; readonly hasMore: boolean } {
     const { lastApplied } = this.#deps.applier;
     if (this.#nextIndex > lastApplied) return { changes: [], hasMore: false };
-    const { oldestIndex } = this.#history;
+    const { history, selector, allowsMultiKeyEntries } = this.#subscription;
+    const { oldestIndex } = history;
     if (this.#nextIndex < oldestIndex) throw createCompactedError(this.#nextIndex, oldestIndex);
-    const page = this.#history.read(this.#nextIndex, this.#selector);
-    const { changes, next } = this.#allowsMultiKeyEntries ? page : truncateAtMultiKeyEntry(page);
+    const page = history.read(this.#nextIndex, selector);
+    const { changes, next } = allowsMultiKeyEntries ? page : truncateAtMultiKeyEntry(page);
     this.#nextIndex = next ?? logIndex(lastApplied + 1);
     return { changes, hasMore: next !== undefined };
   }

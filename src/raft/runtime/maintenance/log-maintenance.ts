@@ -4,25 +4,23 @@ import type { CoreState } from '../../core/state.ts';
 import { INDEX_ZERO, type LogIndex } from '../../model/brands.ts';
 import type { LogStore } from '../../ports.ts';
 
+export interface LogMaintenanceDeps {
+  readonly core: Pick<CoreState, 'reportedCommitIndex'>;
+  readonly store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>;
+  readonly logger: Logger;
+}
+
 /**
  * Periodic tasks for the log: saves the commit hint (the last known commit index, for the next start), and checks
  * that the log files still exist. A failure of either task must not stop the node.
  */
 export class LogMaintenance {
-  readonly #core: Pick<CoreState, 'reportedCommitIndex'>;
-  readonly #store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>;
-  readonly #logger: Logger;
+  readonly #deps: LogMaintenanceDeps;
   #savedCommitIndex: LogIndex = INDEX_ZERO;
   #isLogMissing = false;
 
-  constructor(
-    core: Pick<CoreState, 'reportedCommitIndex'>,
-    store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>,
-    logger: Logger,
-  ) {
-    this.#core = core;
-    this.#store = store;
-    this.#logger = logger;
+  constructor(deps: LogMaintenanceDeps) {
+    this.#deps = deps;
   }
 
   /** Whether the log files were deleted or replaced while the node was running. */
@@ -31,16 +29,16 @@ export class LogMaintenance {
   }
 
   async saveCommitHintIfChanged(): Promise<void> {
-    if (this.#core.reportedCommitIndex !== this.#savedCommitIndex) await this.saveCommitHint();
+    if (this.#deps.core.reportedCommitIndex !== this.#savedCommitIndex) await this.saveCommitHint();
   }
 
   /** Losing the hint is safe: the next start just waits for a leader to report the commit index. */
   async saveCommitHint(): Promise<void> {
-    this.#savedCommitIndex = this.#core.reportedCommitIndex;
+    this.#savedCommitIndex = this.#deps.core.reportedCommitIndex;
     try {
-      await this.#store.saveCommitHint(this.#savedCommitIndex);
+      await this.#deps.store.saveCommitHint(this.#savedCommitIndex);
     } catch (error) {
-      this.#logger.warn(`The commit hint was not saved: ${toRaftError(error).message}`);
+      this.#deps.logger.warn(`The commit hint was not saved: ${toRaftError(error).message}`);
     }
   }
 
@@ -48,12 +46,12 @@ export class LogMaintenance {
   async checkFiles(): Promise<void> {
     const wasLogMissing = this.#isLogMissing;
     try {
-      this.#isLogMissing = (await this.#store.isFindable?.()) === false;
+      this.#isLogMissing = (await this.#deps.store.isFindable?.()) === false;
     } catch {
       // The check is inconclusive, for example because too many files are open.
     }
     if (this.#isLogMissing && !wasLogMissing)
-      this.#logger.warn(
+      this.#deps.logger.warn(
         'The log of this node was deleted or replaced while it runs. What it knows is gone when it stops.',
       );
   }

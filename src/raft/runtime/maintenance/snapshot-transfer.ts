@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -6,8 +7,6 @@ import { hasCommittedEntry } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SnapshotStore } from '../../ports.ts';
 import type { CoreDriver } from '../core-driver.ts';
-
-const NO_DATA = new Uint8Array(0);
 
 export interface SnapshotTransferDeps {
   readonly core: CoreState;
@@ -45,9 +44,9 @@ export class SnapshotTransfer {
     const { core } = this.#deps;
     const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm, offset } = message;
     if (term < core.currentTerm || hasCommittedEntry(core, index, lastIncludedTerm))
-      return { ...message, data: NO_DATA };
+      return { ...message, data: EMPTY_BYTES };
     // Drop the chunk while another is being written. The leader will resend it.
-    if (this.#isWriting) return { ...message, data: NO_DATA };
+    if (this.#isWriting) return { ...message, data: EMPTY_BYTES };
     const transferKey = `${leaderId}/${term}/${index}`;
     if (this.#transferKey !== transferKey) this.#receivedBytes = 0;
     this.#transferKey = transferKey;
@@ -63,7 +62,7 @@ export class SnapshotTransfer {
         this.#isWriting = false;
       }
     }
-    return { ...message, offset: this.#receivedBytes, data: NO_DATA };
+    return { ...message, offset: this.#receivedBytes, data: EMPTY_BYTES };
   }
 
   /** An empty chunk completes the file. Returns the bytes received so far, or 0 if the file is damaged. */

@@ -5,11 +5,10 @@ import { sleepOnClock } from '../../../lib/time.ts';
 import { isSendingSnapshot } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
-import type { Clock, SnapshotStore } from '../../ports.ts';
+import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
-import type { FreeSpace } from './free-space.ts';
 
 /** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
 const RETAINED_SNAPSHOTS = 2;
@@ -24,7 +23,7 @@ export interface SnapshotterDeps {
   readonly applier: Pick<Applier, 'appliedBytes' | 'position' | 'copyLiveSnapshot'>;
   readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotLive' | 'snapshot' | 'stateBytes'>;
   readonly snapshots: SnapshotStore;
-  readonly freeSpace: Pick<FreeSpace, 'bytes' | 'measure'>;
+  readonly freeSpace: FreeSpace;
   readonly clusterId: string;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -137,6 +136,38 @@ export class Snapshotter {
       if (code !== 'stopping') logger.warn(`The snapshot after entry ${position.index} was not saved: ${message}`);
     } finally {
       this.#isSaving = false;
+    }
+  }
+}
+
+/** Estimates the free space on the node's disk: the last measurement, minus the growth of the log since then. */
+export class FreeSpace {
+  readonly #storage: Pick<OpenedStore, 'store' | 'freeBytes'>;
+  readonly #logger: Logger;
+  #measuredFreeBytes = Number.POSITIVE_INFINITY;
+  /** The size of the log at the last measurement. */
+  #measuredLogBytes = 0;
+  #hasWarned = false;
+
+  constructor(storage: Pick<OpenedStore, 'store' | 'freeBytes'>, logger: Logger) {
+    this.#storage = storage;
+    this.#logger = logger;
+  }
+
+  /** The estimated free space; infinite before the first measurement. */
+  get bytes(): number {
+    return this.#measuredFreeBytes - (this.#storage.store.logBytes() - this.#measuredLogBytes);
+  }
+
+  async measure(): Promise<void> {
+    const logBytes = this.#storage.store.logBytes();
+    try {
+      this.#measuredFreeBytes = await this.#storage.freeBytes();
+      this.#measuredLogBytes = logBytes;
+    } catch (error) {
+      // Some file systems do not report free space. The node then runs until a write fails.
+      if (!this.#hasWarned) this.#logger.warn(toRaftError(error).message);
+      this.#hasWarned = true;
     }
   }
 }

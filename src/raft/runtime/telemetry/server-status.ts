@@ -152,9 +152,10 @@ export function describeCoreEvent(event: CoreEvent): string {
 }
 
 function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const phrases = [oldVoters === null ? '' : `voters ${formatIds(oldVoters)} and`, `voters ${formatIds(voters)}`];
-  if (learners.length > 0) phrases.push(`and learners ${formatIds(learners)}`);
-  return phrases.filter((phrase) => phrase !== '').join(' ');
+  const groups = [`voters ${formatIds(voters)}`];
+  if (oldVoters !== null) groups.unshift(`voters ${formatIds(oldVoters)}`);
+  if (learners.length > 0) groups.push(`learners ${formatIds(learners)}`);
+  return groups.join(' and ');
 }
 
 function formatIds(members: readonly Member[]): string {

@@ -2,7 +2,7 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import type { CoreEvent, Persist } from '../../core/effects.ts';
 import type { CoreState, PeerProgress } from '../../core/state.ts';
 import type { LogIndex, NodeId } from '../../model/brands.ts';
-import type { Configuration, Member } from '../../model/configuration.ts';
+import type { Member } from '../../model/configuration.ts';
 import type { Clock, Hello } from '../../ports.ts';
 import type {
   DiskStats,
@@ -188,11 +188,10 @@ export class StatsRecorder {
   ): Omit<ServiceStats, 'differences' | 'watches' | 'state'> {
     const nowMs = this.#clock.nowMs();
     const { commit, apply, loopDelay } = this.#latencies;
-    const hasLeader = core.leaderId !== null && this.#leaderSinceMs !== null;
     return {
       atMs: this.#clock.wallMs(),
       uptimeMs: nowMs - this.#startedAtMs,
-      leaderForMs: hasLeader ? nowMs - (this.#leaderSinceMs ?? nowMs) : null,
+      leaderForMs: core.leaderId === null || this.#leaderSinceMs === null ? null : nowMs - this.#leaderSinceMs,
       totals: { ...this.#totals },
       latencies: {
         disk: this.#latencies.disk.getLatency(),
@@ -309,7 +308,7 @@ class EventHistory {
       this.#add(event);
       return;
     }
-    const { voters, oldVoters, learners }: Configuration = event.configuration;
+    const { voters, oldVoters, learners } = event.configuration;
     this.#add({
       type: 'configuration',
       index: event.index,

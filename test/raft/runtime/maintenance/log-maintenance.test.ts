@@ -11,7 +11,7 @@ it('the commit index is noted each time that it has moved, also after a failure'
     if (index === 1) throw new Error('The disk is full');
   };
   const logger = { info: unused, warn: () => noted.push('warns') };
-  const upkeep = new LogMaintenance(core, { saveCommitHint }, logger);
+  const upkeep = new LogMaintenance({ core, store: { saveCommitHint }, logger });
   for (const index of [1, 2, 2, 3]) {
     core.reportedCommitIndex = logIndex(index);
     await upkeep.saveCommitHintIfChanged();
