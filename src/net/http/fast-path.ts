@@ -2,7 +2,7 @@
 
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
+import { respondToRequestTimeout } from './client-error.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { type FastPathCallbacks, FastPathConnection } from './fast-path-connection.ts';
 
@@ -103,8 +103,7 @@ export class FastPath {
   /** Handles a client that has not sent its first request in time, or does not read its response. */
   #handleTimeout(socket: Socket): void {
     if (socket.writableNeedDrain) this.#options.disconnectSlowClient(socket);
-    else if (this.#openConnections.get(socket)?.isBusy === false)
-      respondToClientError(createRequestTimeoutError(), socket);
+    else if (this.#openConnections.get(socket)?.isBusy === false) respondToRequestTimeout(socket);
   }
 }
 

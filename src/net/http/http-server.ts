@@ -17,7 +17,7 @@ import {
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
-import { refuseConnection, refuseConnectRequest, respondToClientError } from './client-error.ts';
+import { refuseConnection, respondToClientError } from './client-error.ts';
 import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.ts';
 import { FastPath } from './fast-path.ts';
 import { discardUnreadBody } from './lingering-close.ts';
@@ -26,11 +26,11 @@ import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
 import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { type Expectation, RequestBodyReader } from './request-bodies.ts';
-import { createExpectHeaderError, validateRequestHeaders } from './request-validation.ts';
 import {
   type AnyRoute,
   buildErrorResponse,
   type FastPathRoute,
+  matchesPath,
   type RouteRequest,
   type RouteResponse,
   type StreamedRouteResponse,
@@ -81,11 +81,6 @@ export interface StreamConnection {
 export interface ListenAddress {
   readonly host: string;
   readonly port: number;
-}
-
-interface SlowClientPolicy {
-  readonly timeoutMs: number;
-  disconnect(): void;
 }
 
 /**
@@ -190,7 +185,7 @@ export class HttpServer {
   }
 
   /** Resolves with the actual address (port 0 picks a free one). Throws `address-in-use` or `cannot-create`. */
-  async listen(options: { readonly host?: string; readonly port: number }): Promise<ListenAddress> {
+  async listen(options: { readonly host?: string | undefined; readonly port: number }): Promise<ListenAddress> {
     const host = options.host ?? '127.0.0.1';
     await new Promise<void>((resolve, reject) => {
       // This listener stays registered: a later accept error (too many open files) must not crash the process.
@@ -257,11 +252,14 @@ export class HttpServer {
     expectation: Expectation,
   ): Promise<RouteResponse | StreamedRouteResponse | undefined> {
     validateRequestHeaders(request);
-    if (expectation === 'unknown') return buildErrorResponse(createExpectHeaderError(), 417);
+    if (expectation === 'unknown')
+      return buildErrorResponse(new RaftError('bad-request', 'The only supported expectation is 100-continue.'), 417);
     const [path, query] = splitRequestTarget(request.url ?? '/');
-    const routeMatch = this.#findRoute(path, request.method ?? 'GET');
-    if (routeMatch.type === 'refused') return routeMatch.response;
-    const { route } = routeMatch;
+    const method = request.method ?? 'GET';
+    const routesAtPath = this.#routes.filter((route) => matchesPath(route, path));
+    if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
+    const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
+    if (route === undefined) return buildMethodNotAllowed(method, path, routesAtPath);
     const caller = this.#authorizer.authorize(request.socket, request.headers, route);
     const rest = path.slice(route.path.length);
     if ('handleStream' in route) {
@@ -283,7 +281,8 @@ export class HttpServer {
   /** Authorizes a CONNECT request and hands its connection to the peer transport. */
   #handleConnect(request: IncomingMessage, socket: Socket, initialBytes: Uint8Array): void {
     if (request.url !== STREAM_TARGET || this.#onPeerStream === undefined || this.#isClosing) {
-      refuseConnectRequest(socket);
+      // A node is not a proxy.
+      refuseConnection(socket, new RaftError('method-not-allowed', 'CONNECT is not supported.'));
       return;
     }
     let caller: Caller | undefined;
@@ -297,21 +296,6 @@ export class HttpServer {
     socket.once('close', () => this.#peerSockets.delete(socket));
     socket.write('HTTP/1.1 200 Connected\r\n\r\n');
     this.#onPeerStream({ socket, initialBytes, caller, markAsPeer: () => this.#connectionLimiter.markAsPeer(socket) });
-  }
-
-  #findRoute(
-    path: string,
-    method: string,
-  ):
-    | { readonly type: 'route'; readonly route: AnyRoute }
-    | { readonly type: 'refused'; readonly response: RouteResponse } {
-    const routesAtPath = this.#routes.filter((route) => matchesPath(route, path));
-    const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
-    if (route !== undefined) return { type: 'route', route };
-    if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
-    const allowed = routesAtPath.map((candidate) => candidate.method);
-    const error = new RaftError('method-not-allowed', `${path} takes ${allowed.join(' and ')}, not ${method}.`);
-    return { type: 'refused', response: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } } };
   }
 
   /** A starting node lacks some routes, so it asks for a retry. It reuses the code `stopping` (HTTP 503). */
@@ -363,13 +347,36 @@ export class HttpServer {
       response.setTimeout(this.#bodyTimeoutMs, () => this.#disconnectSlowClient(request.socket));
   }
 
+  /**
+   * Sends a streamed response with backpressure: at most one chunk waits outside the socket's buffer. Resolves when all
+   * chunks are sent or the connection has closed. The connection is not reused, so a closing server need not wait for
+   * it to become idle.
+   */
   async #sendStreamed(
     request: IncomingMessage,
     response: ServerResponse,
-    routeResponse: StreamedRouteResponse,
+    { status, contentType, chunks }: StreamedRouteResponse,
   ): Promise<void> {
-    const slowClient = { timeoutMs: this.#bodyTimeoutMs, disconnect: () => this.#disconnectSlowClient(request.socket) };
-    await sendResponseStream(response, routeResponse, this.#headers, slowClient);
+    const disconnect = () => this.#disconnectSlowClient(request.socket);
+    const closed = new Promise((resolve) => response.once('close', resolve));
+    response.writeHead(status, {
+      'content-type': contentType,
+      connection: 'close',
+      // Otherwise nginx would buffer 4 KiB before passing anything on.
+      'x-accel-buffering': 'no',
+      ...this.#headers,
+    });
+    // Tell the client at once that its request was accepted, even if the first chunk is slow to come.
+    response.flushHeaders();
+    for await (const chunk of chunks) {
+      if (response.destroyed) break;
+      if (response.write(chunk)) continue;
+      // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
+      response.setTimeout(this.#bodyTimeoutMs, disconnect);
+      await Promise.race([closed, new Promise((resolve) => response.once('drain', resolve))]);
+      response.setTimeout(0);
+      response.off('timeout', disconnect);
+    }
     await discardUnreadBody(request);
     response.end();
   }
@@ -391,8 +398,17 @@ export class HttpServer {
   }
 }
 
-function matchesPath(route: AnyRoute, path: string): boolean {
-  return route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path));
+/** Throws if a request's headers make it unacceptable for every route. */
+function validateRequestHeaders({ headers, headersDistinct, httpVersion }: IncomingMessage): void {
+  // Browsers add `Origin` to requests from web pages. No web page may access a node, not even on loopback.
+  if (headers.origin !== undefined)
+    throw new RaftError('not-permitted', 'Requests from web pages are not allowed (Origin header).');
+  const hostHeaderCount = headersDistinct.host?.length ?? 0;
+  if (hostHeaderCount > 1 || (hostHeaderCount === 0 && httpVersion === '1.1'))
+    throw new RaftError('bad-request', 'An HTTP/1.1 request needs one Host header.');
+  // With `gzip, chunked`, `node:http` would pass on the body still compressed.
+  if (!/^(chunked)?$/i.test(headers['transfer-encoding'] ?? ''))
+    throw new RaftError('unsupported', 'The only supported Transfer-Encoding is chunked.');
 }
 
 /** Splits a request target into path and query. Proxy clients send an absolute URL (RFC 9112, section 3.2.2). */
@@ -404,40 +420,10 @@ function splitRequestTarget(target: string): readonly [path: string, query: stri
     : [pathAndQuery.slice(0, queryStart), pathAndQuery.slice(queryStart + 1)];
 }
 
-/**
- * Sends a streamed response with backpressure: at most one chunk waits outside the socket's buffer. Resolves when all
- * chunks are sent or the connection has closed. The connection is not reused, so a closing server need not wait for
- * it to become idle.
- */
-async function sendResponseStream(
-  response: ServerResponse,
-  { status, contentType, chunks }: StreamedRouteResponse,
-  headers: Readonly<Record<string, string>>,
-  slowClient: SlowClientPolicy,
-): Promise<void> {
-  const closed = new Promise<void>((resolve) => response.once('close', resolve));
-  response.writeHead(status, {
-    'content-type': contentType,
-    connection: 'close',
-    // Otherwise nginx would buffer 4 KiB before passing anything on.
-    'x-accel-buffering': 'no',
-    ...headers,
-  });
-  // Tell the client at once that its request was accepted, even if the first chunk is slow to come.
-  response.flushHeaders();
-  for await (const chunk of chunks) {
-    if (response.destroyed) return;
-    if (response.write(chunk)) continue;
-    // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
-    response.setTimeout(slowClient.timeoutMs, slowClient.disconnect);
-    await Promise.race([closed, waitForDrain(response)]);
-    response.setTimeout(0);
-    response.off('timeout', slowClient.disconnect);
-  }
-}
-
-function waitForDrain(response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => response.once('drain', resolve));
+function buildMethodNotAllowed(method: string, path: string, routesAtPath: readonly AnyRoute[]): RouteResponse {
+  const allowed = routesAtPath.map((route) => route.method);
+  const error = new RaftError('method-not-allowed', `${path} takes ${allowed.join(' and ')}, not ${method}.`);
+  return { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } };
 }
 
 /** Adapts a `node:http` request for routes. Expensive fields that few routes need are created on demand. */
@@ -446,7 +432,6 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
   readonly caller: Caller | undefined;
   readonly isHeadRequest: boolean;
   readonly body: Uint8Array;
-  /** The part of the request path after the route's own path. */
   readonly rest: string;
   readonly #request: IncomingMessage;
   readonly #query: string;

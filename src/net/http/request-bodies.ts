@@ -1,9 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
-import type { RaftError } from '../../lib/errors.ts';
-import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
-import { createBodyTooLargeError, createTooManyBodiesError } from './request-validation.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { respondToRequestTimeout } from './client-error.ts';
 import type { Route } from './route.ts';
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
@@ -39,7 +38,7 @@ export class RequestBodyReader {
     try {
       return await new Promise((resolve, reject) => {
         timer = setTimeout(() => {
-          respondToClientError(createRequestTimeoutError(), request.socket);
+          respondToRequestTimeout(request.socket);
           resolve(undefined);
         }, this.#timeoutMs);
         collectBody(request, route, budget, resolve, reject);
@@ -93,6 +92,16 @@ function collectBody(
   });
   request.once('error', () => resolve(undefined));
   request.once('close', () => resolve(undefined));
+}
+
+function createBodyTooLargeError({ path, bodyBytesMax }: Route): RaftError {
+  return new RaftError('too-large', `${path} takes at most ${bodyBytesMax} bytes.`);
+}
+
+function createTooManyBodiesError(): RaftError {
+  return new RaftError('too-many', 'Too many request bodies are in progress. This request was refused.', {
+    suggestions: ['Try again soon.'],
+  });
 }
 
 /**

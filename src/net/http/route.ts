@@ -81,6 +81,10 @@ export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
+export function matchesPath(route: AnyRoute, path: string): boolean {
+  return route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path));
+}
+
 /** The body ends with a line feed, for readability in a terminal. */
 export function buildJsonResponse(status: number, value: unknown): RouteResponse {
   return { status, contentType: JSON_CONTENT_TYPE, body: `${JSON.stringify(value)}\n` };

@@ -56,8 +56,8 @@ export class CertificateAuthority {
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
         suggestions: ['To replace it: raft tls renew --new-ca'],
       });
-    const key = generatePrivateKey();
-    return CertificateAuthority.#save(directory, await createRootCertificate(key), key);
+    const content = buildAuthorityContent();
+    return CertificateAuthority.#save(directory, await selfSignCertificate(content), content.key);
   }
 
   static async openOrCreate(directory: string): Promise<CertificateAuthority> {
@@ -140,19 +140,10 @@ export class CertificateAuthority {
    * only the old CA accept the new certificates.
    */
   async rotate(): Promise<CertificateAuthority> {
-    const key = generatePrivateKey();
-    const root = await createRootCertificate(key);
-    const [certificate] = parsePemCertificates(root);
-    const name = String(certificate?.toLegacyObject().subject.CN);
-    const content = {
-      name,
-      organizationalUnit: undefined,
-      key,
-      days: AUTHORITY_LIFETIME_DAYS,
-      usage: { type: 'authority' },
-    } as const;
+    const content = buildAuthorityContent();
+    const root = await selfSignCertificate(content);
     const crossSigned = await signCertificate(content, this.#issuer);
-    return CertificateAuthority.#save(this.#directory, `${root}${crossSigned}${this.#trustedPem}`, key);
+    return CertificateAuthority.#save(this.#directory, `${root}${crossSigned}${this.#trustedPem}`, content.key);
   }
 
   dropOldAuthorities(): Promise<CertificateAuthority> {
@@ -185,17 +176,19 @@ function createPassphraseError(keyPath: string, certificatesPath: string): RaftE
   });
 }
 
-function createRootCertificate(key: KeyObject): Promise<string> {
-  // The random suffix is needed because two CAs of the same cluster must have different names.
-  const name = `raft CA ${randomBytes(4).toString('hex')}`;
-  const content = {
-    name,
+function buildAuthorityContent(): CertificateContent {
+  return {
+    // The random suffix is needed because two CAs of the same cluster must have different names.
+    name: `raft CA ${randomBytes(4).toString('hex')}`,
     organizationalUnit: undefined,
-    key,
+    key: generatePrivateKey(),
     days: AUTHORITY_LIFETIME_DAYS,
     usage: { type: 'authority' },
-  } as const;
-  return signCertificate(content, { certificate: undefined, key });
+  };
+}
+
+function selfSignCertificate(content: CertificateContent): Promise<string> {
+  return signCertificate(content, { certificate: undefined, key: content.key });
 }
 
 /** Imports the X.509 library lazily, because it takes longer to load than most CLI commands take to run. */

@@ -124,14 +124,11 @@ export class Credentials {
   #warnIfExpiring(): void {
     const [leaf] = this.#identity.chain;
     const nowMs = Date.now();
-    if (
-      leaf === undefined ||
-      nowMs - this.#warnedAtMs < DAY_MS ||
-      !isDueForRenewal(getCertificateValidity(leaf), nowMs)
-    )
-      return;
+    if (leaf === undefined || nowMs - this.#warnedAtMs < DAY_MS) return;
+    const validity = getCertificateValidity(leaf);
+    if (!isDueForRenewal(validity, nowMs)) return;
     this.#warnedAtMs = nowMs;
-    const verb = getCertificateValidity(leaf).endsMs < nowMs ? 'expired' : 'expires';
+    const verb = validity.endsMs < nowMs ? 'expired' : 'expires';
     this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${verb} on ${leaf.validTo}.`);
   }
 

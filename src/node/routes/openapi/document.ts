@@ -1,7 +1,7 @@
 import { getHttpStatus, type RaftErrorCode } from '../../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../../lib/limits.ts';
 import { PATHS } from '../../../net/http/paths.ts';
-import type { AnyRoute } from '../../../net/http/route.ts';
+import { type AnyRoute, matchesPath } from '../../../net/http/route.ts';
 import { type Operation, toJsonContent } from './operation.ts';
 import { OPERATIONS } from './operations.ts';
 import { string } from './schema-builders.ts';
@@ -40,7 +40,7 @@ export function renderOpenApiDocument(routes: readonly AnyRoute[], version: stri
   const paths: Record<string, Record<string, unknown>> = {};
   for (const [methodAndPath, operation] of Object.entries(OPERATIONS)) {
     const [method = '', path = ''] = methodAndPath.split(' ');
-    const route = routes.find((each) => each.method === method && matchesRoute(path, each));
+    const route = routes.find((each) => each.method === method && matchesPath(each, path));
     if (route !== undefined)
       paths[path] = { ...paths[path], [method.toLowerCase()]: buildOperationObject(operation, route) };
   }
@@ -60,11 +60,6 @@ export function renderOpenApiDocument(routes: readonly AnyRoute[], version: stri
       securitySchemes: { token: { type: 'http', scheme: 'bearer', description: TOKEN_DESCRIPTION } },
     },
   });
-}
-
-/** Whether `route` serves `path`, by the same rule as in `HttpServer`. */
-function matchesRoute(path: string, route: AnyRoute): boolean {
-  return route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path));
 }
 
 function buildOperationObject(operation: Operation, { role }: AnyRoute): unknown {
