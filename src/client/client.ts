@@ -42,17 +42,18 @@ import { listKvItems } from './kv-list.ts';
 import { parseKvResponse } from './kv-response.ts';
 import {
   parseIndexResponse,
+  parseReservationResponse,
   parseTransferResponse,
   parseUpgradeResponse,
   toMembershipJson,
 } from './protocol/admin-json.ts';
 import { buildSessionHeaders } from './protocol/command-headers.ts';
-import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import {
   chooseStaleReadServer,
   chooseWriteServer,
+  collectStatuses,
   computeResponseCounts,
   fetchServerReport,
   findLeaderReport,
@@ -235,7 +236,7 @@ class HttpClient extends Coordinator implements RaftClient {
         : post());
       return consistency === 'stale'
         ? classifyQueryResult(server, exchange)
-        : this.#classifyAndCacheServer(server, exchange, classifyQueryResult);
+        : this.#classifyAndCacheServer(server, () => classifyQueryResult(server, exchange));
     });
   }
 
@@ -335,15 +336,9 @@ class HttpClient extends Coordinator implements RaftClient {
     return retryUntilDone(callKind, deadline, async () => {
       const server = await this.#findWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
-      const exchange = await postToServer(
-        this.#agents,
-        server,
-        { path, body, timeoutMs: deadline.getRemainingMs() },
-        deadline,
-      );
-      return this.#classifyAndCacheServer(server, exchange, (url, exchange) =>
-        classifyAdminResult(url, exchange, parseResult),
-      );
+      const request = { path, body, timeoutMs: deadline.getRemainingMs() };
+      const exchange = await postToServer(this.#agents, server, request, deadline);
+      return this.#classifyAndCacheServer(server, () => classifyAdminResult(server, exchange, parseResult));
     });
   }
 
@@ -359,7 +354,8 @@ class HttpClient extends Coordinator implements RaftClient {
       return await retryUntilDone('command', deadline, async () => {
         const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
         if (attempt === undefined) return undefined;
-        return this.#classifyAndCacheServer(attempt.server, attempt.exchange, (server, exchange) =>
+        const { server, exchange } = attempt;
+        return this.#classifyAndCacheServer(server, () =>
           attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
             this.#discardSession(session),
           ),
@@ -433,13 +429,9 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
-  #classifyAndCacheServer<T>(
-    server: string,
-    exchange: ExchangeResult,
-    classify: (server: string, exchange: ExchangeResult) => AttemptOutcome<T>,
-  ): AttemptOutcome<T> {
+  #classifyAndCacheServer<T>(server: string, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
     this.#cachedWriteServer = undefined;
-    const outcome = classify(server, exchange);
+    const outcome = classify();
     if (outcome.type === 'done') this.#cachedWriteServer = server;
     return outcome;
   }
@@ -495,7 +487,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   #fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {
-    return fetchServerReport(this.#agents, server, { timeoutMs, signal });
+    return fetchServerReport(this.#agents, server, timeoutMs, signal);
   }
 
   /** Posts a request that is safe to repeat. The request fails early if the leader hangs and is replaced. */
@@ -530,7 +522,7 @@ function requireStrings<Fields extends object>(fields: Fields): Fields {
 
 /** During an upgrade, some nodes may still report `UNNAMED_MACHINE`, so any other name takes precedence. */
 function findMachineName(reports: readonly ServerReport[]): string | undefined {
-  const names = reports.flatMap((report) => (report.type === 'status' ? report.status.machine : []));
+  const names = collectStatuses(reports).map(({ machine }) => machine);
   return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
 }
 

@@ -1,4 +1,3 @@
-import { assertNever } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import type { AttemptOutcome } from './transport/response-outcome.ts';
@@ -71,7 +70,17 @@ export class Deadline {
  * The kind of a client call, which selects the wording of its errors. `change` is a membership change or a
  * reservation to stop a node; `leader` is a lookup of the leader.
  */
-export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
+export type CallKind = keyof typeof NO_EFFECT_SUFFIXES;
+
+const NO_EFFECT_SUFFIXES = {
+  command: ' Nothing was written.',
+  change: ' Nothing was changed.',
+  transfer: ' Nothing was changed.',
+  upgrade: ' Nothing was changed.',
+  read: '',
+  'stale read': '',
+  leader: '',
+};
 
 /** A healthy cluster can miss a shorter timeout, so its error does not blame the nodes. */
 const CONCLUSIVE_TIMEOUT_MS = 100;
@@ -88,7 +97,7 @@ export function createDeadlineError(
   const code = isStaleRead ? 'unreachable' : 'no-leader';
   const authError = responseCounts?.authError;
   if (timeoutMs < CONCLUSIVE_TIMEOUT_MS && authError === undefined) {
-    const message = `The timeout of ${timeoutMs / 1000} s has expired.${formatNoEffectSuffix(callKind)}`;
+    const message = `The timeout of ${timeoutMs / 1000} s has expired.${NO_EFFECT_SUFFIXES[callKind]}`;
     return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });
   }
   const quorumSize =
@@ -100,30 +109,13 @@ export function createDeadlineError(
   const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   return new RaftError(
     code,
-    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${formatNoEffectSuffix(callKind)}`,
+    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${NO_EFFECT_SUFFIXES[callKind]}`,
     { suggestions: ['raft status   # shows which nodes are down'], cause: lastError },
   );
 }
 
 export function createCancelledCallError(callKind: CallKind): RaftError {
-  return new RaftError('stopping', `The request was cancelled.${formatNoEffectSuffix(callKind)}`);
-}
-
-function formatNoEffectSuffix(callKind: CallKind): string {
-  switch (callKind) {
-    case 'command':
-      return ' Nothing was written.';
-    case 'change':
-    case 'transfer':
-    case 'upgrade':
-      return ' Nothing was changed.';
-    case 'read':
-    case 'stale read':
-    case 'leader':
-      return '';
-    default:
-      return assertNever(callKind, 'call');
-  }
+  return new RaftError('stopping', `The request was cancelled.${NO_EFFECT_SUFFIXES[callKind]}`);
 }
 
 /** The pauses between successive attempts. The last value applies to all further attempts. */

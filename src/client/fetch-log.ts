@@ -25,15 +25,10 @@ export interface LogRequest {
 }
 
 /** Fetches committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` (an old release). */
-export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequest): Promise<FetchedLog> {
-  const { server, idleTimeoutMs } = request;
+export async function fetchLog(agents: HttpAgents, { server, from, idleTimeoutMs }: LogRequest): Promise<FetchedLog> {
+  const path = `${PATHS.log}?from=${from}`;
   try {
-    const response = await openStream(agents, {
-      ...request,
-      path: `${PATHS.log}?from=${from}`,
-      headers: {},
-      headersTimeoutMs: idleTimeoutMs,
-    });
+    const response = await openStream(agents, { server, path, headersTimeoutMs: idleTimeoutMs, idleTimeoutMs });
     if (response.status === 200) return await readLogPage(response, from);
     const error = parseErrorBody(await response.readBody()) ?? createUnexpectedStatusError(server, response.status);
     throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;

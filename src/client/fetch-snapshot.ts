@@ -36,10 +36,7 @@ export async function* fetchClusterSnapshot(
   const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   const deadline = new Deadline(timeoutMs, undefined);
   const fetchReport = (server: string) =>
-    fetchServerReport(agents, server, {
-      timeoutMs: Math.min(STATUS_TIMEOUT_MS, deadline.getRemainingMs()),
-      signal: undefined,
-    });
+    fetchServerReport(agents, server, Math.min(STATUS_TIMEOUT_MS, deadline.getRemainingMs()));
   let memberUrls: readonly string[] = [];
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
@@ -88,13 +85,7 @@ async function requestSnapshot(
   headersTimeoutMs: number,
 ): Promise<AsyncIterable<Uint8Array> | RaftError> {
   try {
-    const streamOptions = {
-      server,
-      path: PATHS.snapshot,
-      headers: {},
-      headersTimeoutMs,
-      idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
-    };
+    const streamOptions = { server, path: PATHS.snapshot, headersTimeoutMs, idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS };
     const response = await openStream(agents, streamOptions);
     if (response.status === 200) return wrapStreamErrors(response.readChunks(), server);
     const { status } = response;

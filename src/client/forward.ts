@@ -49,16 +49,9 @@ export interface HttpForwarderOptions {
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
-interface ForwardRequest {
-  readonly path: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: Uint8Array;
-  readonly signal: AbortSignal;
-  /** Default: `REQUEST_TIMEOUT_MS`. */
-  readonly timeoutMs?: number;
-  /** Whether to truncate an oversized response instead of failing, so that the first commands keep their results. */
-  readonly truncatesResponse?: boolean;
-}
+/** `timeoutMs` defaults to `REQUEST_TIMEOUT_MS`. */
+type ForwardRequest = Pick<ExchangeRequest, 'path' | 'body' | 'signal' | 'truncatesResponse'> &
+  Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs'>>;
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
@@ -80,6 +73,7 @@ export class HttpForwarder implements Forwarder {
     const firstCommand = requirePresent(commands[0], 'first command');
     if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, signal)] };
     const headers = buildCommandHeaders(firstCommand);
+    // Truncate an oversized response instead of failing, so that the first commands keep their results.
     const request = { path: PATHS.commands, headers, body: encodeCommandLines(lines), signal, truncatesResponse: true };
     const { results, failure } = parseCommandsResponse(
       dropIncompleteLine((await this.#postCommands(leader, request)).body),
@@ -104,7 +98,7 @@ export class HttpForwarder implements Forwarder {
 
   /** Errors: `unreachable`, `unsupported` if the leader does not support queries, and those that it returns. */
   async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const exchange = await this.#post(leader, { path: PATHS.query, headers: {}, body: query, signal });
+    const exchange = await this.#post(leader, { path: PATHS.query, body: query, signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return exchange.body;
     throw (
@@ -117,7 +111,7 @@ export class HttpForwarder implements Forwarder {
 
   /** Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const exchange = await this.#post(leader, { path: PATHS.readIndex, headers: {}, body: encodeUtf8(''), signal });
+    const exchange = await this.#post(leader, { path: PATHS.readIndex, body: encodeUtf8(''), signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
     throw parseErrorBody(exchange.body) ?? createLeaderUnreachableError(leader, `status ${exchange.status}`);
@@ -153,13 +147,7 @@ export class HttpForwarder implements Forwarder {
 
   async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
-    const exchange = await this.#post(leader, {
-      path,
-      headers: {},
-      body,
-      signal,
-      timeoutMs: MEMBERSHIP_CHANGE_WAIT_MS_MAX,
-    });
+    const exchange = await this.#post(leader, { path, body, signal, timeoutMs: MEMBERSHIP_CHANGE_WAIT_MS_MAX });
     if (exchange.type === 'failed') {
       // The leader may have just crashed. Report `no-leader`, so that the client retries after the election.
       if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason, 'no-leader');
@@ -180,28 +168,24 @@ export class HttpForwarder implements Forwarder {
   }
 
   async #post(leader: NodeId, request: ForwardRequest): Promise<ExchangeResult> {
-    const { path, headers, body, signal, truncatesResponse = false } = request;
     const url = this.#options.findMemberUrl(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
     const send =
       this.#options.exchange ?? ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
     return send(url, {
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      ...request,
       method: 'POST',
-      path,
       headers: {
-        ...headers,
+        ...request.headers,
         [HEADERS.clusterId]: this.#options.clusterId,
         [HEADERS.forwarded]: '1',
         // Tells the leader that this node has already checked the client's permissions.
         [HEADERS.roleChecked]: '1',
         'content-type': 'application/octet-stream',
       },
-      body,
-      timeoutMs: request.timeoutMs ?? REQUEST_TIMEOUT_MS,
       responseBytesMax: RESPONSE_BYTES_MAX,
-      truncatesResponse,
-      signal,
     });
   }
 
@@ -223,11 +207,9 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
 
 /** Returns the leading commands that can share one request. Its body has one command per line. */
 function takeSeriesCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
-  const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
-  const firstMultilinePosition = candidates.findIndex(({ command }) => !fitsOnOneLine(command));
-  return (firstMultilinePosition === -1 ? candidates : candidates.slice(0, firstMultilinePosition)).map(
-    ({ command }) => command,
-  );
+  const candidates = commands.slice(0, FORWARD_COMMANDS_MAX).map(({ command }) => command);
+  const firstMultilinePosition = candidates.findIndex((command) => !fitsOnOneLine(command));
+  return firstMultilinePosition === -1 ? candidates : candidates.slice(0, firstMultilinePosition);
 }
 
 function createLeaderUnreachableError(

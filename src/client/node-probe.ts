@@ -1,7 +1,7 @@
 import { stripScheme } from '../lib/node-url.ts';
 import { HttpAgents } from '../net/http/agents.ts';
 import { parseDenial, parseErrorBody } from '../net/http/error-body.ts';
-import type { ExchangeResult } from '../net/http/exchange.ts';
+import type { ExchangeRequest, ExchangeResult } from '../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -16,10 +16,7 @@ import { classifyProbeFailure } from './transport/response-outcome.ts';
 /** A generous limit: a typical report is about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;
 
-interface ProbeOptions {
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
-}
+type ProbeOptions = Pick<ExchangeRequest, 'timeoutMs' | 'signal'>;
 
 /**
  * Fetches the reports (status and statistics) of nodes. Each request opens a new connection: a kept-alive one would

@@ -33,21 +33,21 @@ export type ServerReport =
       readonly error: RaftError;
     };
 
-/** Fetches the status of one server, with its own timeout. Never rejects. */
-export type FetchServerReport = (server: string) => Promise<ServerReport>;
-
-/** Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay. */
+/**
+ * Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay.
+ * `fetchReport` must have its own timeout, and never reject.
+ */
 export function surveyServers(
   servers: readonly string[],
-  fetchReport: FetchServerReport,
+  fetchReport: (server: string) => Promise<ServerReport>,
 ): Promise<readonly ServerReport[]> {
   return new Promise((resolve) => {
     const reports: ServerReport[] = [];
     for (const server of servers) {
       void fetchReport(server).then((report) => {
         reports.push(report);
-        const canResolveEarly =
-          countResponders(reports) * 2 > servers.length && findLeaderReport(reports) !== undefined;
+        const responderCount = reports.filter(({ type }) => type !== 'silent').length;
+        const canResolveEarly = responderCount * 2 > servers.length && findLeaderReport(reports) !== undefined;
         if (canResolveEarly || reports.length === servers.length) resolve([...reports]);
       });
     }
@@ -105,23 +105,15 @@ export function assertOneCluster(reports: readonly ServerReport[]): void {
   const otherClusterReport = reports.find(isFromOtherCluster);
   const sameClusterReport = reports.find(({ type }) => type === 'status');
   if (sameClusterReport !== undefined && otherClusterReport !== undefined)
-    throw createMixedClustersError(sameClusterReport.server, otherClusterReport.server);
+    throw new RaftError(
+      'configuration',
+      `${sameClusterReport.server} and ${otherClusterReport.server} belong to different clusters. Nothing was changed.`,
+      { suggestions: ['Name nodes of one cluster.'] },
+    );
 }
 
 function isFromOtherCluster(report: ServerReport): report is Extract<ServerReport, { type: 'no-status' }> {
   return report.type === 'no-status' && report.error instanceof OtherClusterError;
-}
-
-function createMixedClustersError(server: string, otherServer: string): RaftError {
-  return new RaftError(
-    'configuration',
-    `${server} and ${otherServer} belong to different clusters. Nothing was changed.`,
-    { suggestions: ['Name nodes of one cluster.'] },
-  );
-}
-
-function countResponders(reports: readonly ServerReport[]): number {
-  return reports.filter((report) => report.type !== 'silent').length;
 }
 
 /**
@@ -196,7 +188,7 @@ export function findReportedMemberUrls(reports: readonly ServerReport[]): readon
   return findNewestConfigStatus(collectStatuses(reports))?.members.flatMap(({ url }) => url ?? []);
 }
 
-function collectStatuses(reports: readonly ServerReport[]): readonly NodeStatus[] {
+export function collectStatuses(reports: readonly ServerReport[]): readonly NodeStatus[] {
   return reports.flatMap((report) => (report.type === 'status' ? report.status : []));
 }
 
@@ -204,7 +196,8 @@ function collectStatuses(reports: readonly ServerReport[]): readonly NodeStatus[
 export async function fetchServerReport(
   agents: HttpAgents,
   server: string,
-  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+  timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<ServerReport> {
   const exchange = await sendHttpRequest(agents, server, {
     method: 'GET',
@@ -212,7 +205,7 @@ export async function fetchServerReport(
     headers: {},
     timeoutMs,
     responseBytesMax: RESPONSE_BYTES_MAX,
-    ...(signal === undefined ? {} : { signal }),
+    signal,
   });
   if (exchange.type === 'failed') {
     const error = createExchangeError(server, exchange);
@@ -225,11 +218,8 @@ export async function fetchServerReport(
   }
   const status = exchange.status === 200 ? parseNodeStatus(tryParseJsonBytes(exchange.body)) : undefined;
   if (status !== undefined) return { server, type: 'status', status };
-  return {
-    server,
-    type: 'no-status',
-    error: parseErrorBody(exchange.body) ?? createUnexpectedStatusError(server, exchange.status),
-  };
+  const error = parseErrorBody(exchange.body) ?? createUnexpectedStatusError(server, exchange.status);
+  return { server, type: 'no-status', error };
 }
 
 /** Returns undefined if `value` is the response of another program. */
@@ -249,7 +239,7 @@ function isNodeStatus(value: unknown): value is NodeStatus {
 
 /** Names the nodes whose release does not support feature level `level`, or 'the leader' if no report shows one. */
 export function listNodesBelowLevel(level: number, reports: readonly ServerReport[]): readonly string[] {
-  const statuses = reports.flatMap((report) => (report.type === 'status' ? report.status : []));
+  const statuses = collectStatuses(reports);
   const names = new Set(statuses.filter(({ levelMax = 0 }) => levelMax < level).map(({ name }) => name));
   return names.size === 0 ? ['the leader'] : [...names];
 }

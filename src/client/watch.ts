@@ -1,6 +1,7 @@
 import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
-import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { getErrorMessage, RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
@@ -71,7 +72,7 @@ interface ServerFailure {
   /** `node` for an error response, a TLS failure or a server of another cluster; `client` for any other failure. */
   readonly reportedBy: 'node' | 'client';
   /** Whether the connection was refused: no process listens at the address. */
-  readonly isRefused: boolean;
+  readonly isRefused?: boolean;
 }
 
 /** Yields each change once and in log order. If a server fails, resumes at the next index on another server. */
@@ -136,8 +137,8 @@ class ResumableWatch {
 
   /** Reads the member URLs from a server's status: a server without a leader rejects a watch before any heartbeat. */
   async #fetchMemberUrls(server: string): Promise<void> {
-    const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
-    this.#memberUrls = findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
+    const report = await fetchServerReport(this.#client.agents, server, WATCH_HEARTBEAT_MS, this.#signal);
+    this.#memberUrls = findReportedMemberUrls([report]) ?? [];
   }
 
   #chooseServer(): string {
@@ -178,7 +179,6 @@ class ResumableWatch {
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,
-      headers: {},
       headersTimeoutMs: Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs)),
       idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
       signal: this.#signal,
@@ -191,12 +191,7 @@ class ResumableWatch {
     for await (const text of response.readLines()) {
       const line = tryParseJsonBytes(encodeUtf8(text));
       if (!isWatchLine(line))
-        return {
-          server,
-          error: createUnexpectedStatusError(server, response.status),
-          reportedBy: 'client',
-          isRefused: false,
-        };
+        return { server, error: createUnexpectedStatusError(server, response.status), reportedBy: 'client' };
       switch (line.type) {
         case 'put':
         case 'delete':
@@ -210,9 +205,9 @@ class ResumableWatch {
             break;
           }
           // The server is stale: it knows no leader, or is behind an index that was already seen.
-          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs))
-            return createStaleServerFailure(server, knowsLeader);
-          this.#notifyIfStalled(createStaleServerFailure(server, knowsLeader).error);
+          const failure = createStaleServerFailure(server, knowsLeader);
+          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs)) return failure;
+          this.#notifyIfStalled(failure.error);
           continue;
         }
         case 'error':
@@ -309,7 +304,8 @@ class ResumableWatch {
     const responseCounts = { answered, asked: failureCount };
     if (error.code === 'no-leader')
       throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, responseCounts }, error);
-    throw createWatchStartError(`The watch could not start within ${this.#timeoutMs} ms: ${error.message}`, error);
+    const message = `The watch could not start within ${this.#timeoutMs} ms: ${error.message}`;
+    throw new RaftError(error.code, message, { suggestions: error.suggestions, cause: error });
   }
 
   #notifyIfStalled(reason: RaftError): void {
@@ -346,25 +342,21 @@ function buildWatchQuery({ key, prefix }: WatchOptions, from: number | undefined
 function toResponseFailure(server: string, status: number, body: Uint8Array): ServerFailure {
   const error = parseErrorBody(body);
   return error === undefined
-    ? { server, error: createUnexpectedStatusError(server, status), reportedBy: 'client', isRefused: false }
-    : { server, error, reportedBy: 'node', isRefused: false };
+    ? { server, error: createUnexpectedStatusError(server, status), reportedBy: 'client' }
+    : { server, error, reportedBy: 'node' };
 }
 
 function toConnectionFailure(server: string, error: unknown): ServerFailure {
   // A `RaftError` here means a TLS failure, or that the server belongs to another cluster.
-  if (error instanceof RaftError) return { server, error, reportedBy: 'node', isRefused: false };
-  const { message, code } = getMessageAndCode(error);
+  if (error instanceof RaftError) return { server, error, reportedBy: 'node' };
+  const code = getSystemErrorCode(error);
+  const reason = getErrorMessage(error) || (code ?? 'the connection failed');
   return {
     server,
-    error: createUnreachableError(server, message === '' ? code : message),
+    error: createUnreachableError(server, reason),
     reportedBy: 'client',
     isRefused: code === 'ECONNREFUSED',
   };
-}
-
-function getMessageAndCode(error: unknown): { readonly message: string; readonly code: string } {
-  if (!(error instanceof Error)) return { message: String(error), code: '' };
-  return { message: error.message, code: 'code' in error ? String(error.code) : 'the connection failed' };
 }
 
 function createStaleServerFailure(server: string, knowsLeader: boolean): ServerFailure {
@@ -372,9 +364,5 @@ function createStaleServerFailure(server: string, knowsLeader: boolean): ServerF
     ? `${server} is behind the other servers.`
     : `${server} knows no leader, and may be behind the other servers.`;
   const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows which nodes are down'] });
-  return { server, error, reportedBy: 'client', isRefused: false };
-}
-
-function createWatchStartError(message: string, lastError: RaftError): RaftError {
-  return new RaftError(lastError.code, message, { suggestions: lastError.suggestions, cause: lastError });
+  return { server, error, reportedBy: 'client' };
 }

@@ -11,7 +11,7 @@ import { fetchServerReports } from '../fetch-statuses.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
 import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
-import { assertOneCluster, findClientRejection, type ServerReport } from '../survey.ts';
+import { assertOneCluster, collectStatuses, findClientRejection, type ServerReport } from '../survey.ts';
 
 /** Where and how to reach the nodes of a cluster. */
 export interface ClusterEndpoints {
@@ -87,14 +87,8 @@ export function buildClusterView(
   const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
   const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const unresponsiveLeaderId = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
-  return {
-    answers: responses,
-    leader,
-    unresponsiveLeaderId: unresponsiveLeaderId,
-    membersSource: membersSource,
-    responseSummary,
-    known: [...nodesById.values()].sort(compareNodes),
-  };
+  const known = [...nodesById.values()].sort(compareNodes);
+  return { answers: responses, leader, unresponsiveLeaderId, membersSource, responseSummary, known };
 }
 
 /** Returns the node that the user named. Throws `usage` if there is no such node. */
@@ -117,14 +111,10 @@ export function getNodeNameOrId({ known }: Pick<ClusterView, 'known'>, id: strin
  */
 export function requireLeader(view: ClusterView): NodeStatus {
   if (view.leader !== undefined) return view.leader;
-  const error = new RaftError(
-    'no-leader',
-    `${describeMissingLeader(view)}: ${view.responseSummary}. Nothing was changed.`,
-    {
-      suggestions: ['raft status   # shows what is wrong'],
-    },
-  );
-  throw view.rejectionError ?? error;
+  if (view.rejectionError !== undefined) throw view.rejectionError;
+  throw new RaftError('no-leader', `${describeMissingLeader(view)}: ${view.responseSummary}. Nothing was changed.`, {
+    suggestions: ['raft status   # shows what is wrong'],
+  });
 }
 
 /** Describes why no leader responded, as a sentence without the final period. */
@@ -150,7 +140,7 @@ async function fetchAllReports({
 }: ClusterEndpoints): Promise<readonly ServerReport[]> {
   const configuredReports = await fetchServerReports(urls, connectionOptions);
   if (connectionOptions.clusterId === undefined) assertOneCluster(configuredReports);
-  const statuses = configuredReports.flatMap((report) => (report.type === 'status' ? report.status : []));
+  const statuses = collectStatuses(configuredReports);
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
   const clusterId = statuses[0]?.clusterId;

@@ -90,24 +90,12 @@ export abstract class Coordinator implements Coordination {
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    const request = {
-      ...options,
-      name,
-      owner: options.owner ?? this.#defaultOwner,
-      retriesDuringOutage: (readNumber('waitMs', options.waitMs) ?? 0) > 0,
-    };
-    return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
+    const retriesDuringOutage = (readNumber('waitMs', options.waitMs) ?? 0) > 0;
+    return await this.#acquireLock(name, options, retriesDuringOutage);
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
-    const request = {
-      ...options,
-      name,
-      owner: options.owner ?? this.#defaultOwner,
-      slots: 1,
-      retriesDuringOutage: true,
-    };
-    return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
+    return await this.#acquireLock(name, { ...options, slots: 1 }, /* retriesDuringOutage */ true);
   }
 
   async locks(prefix = ''): Promise<readonly LockState[]> {
@@ -121,6 +109,11 @@ export abstract class Coordinator implements Coordination {
 
   close(): void {
     this.#closeController.abort();
+  }
+
+  #acquireLock(name: string, options: LockOptions, retriesDuringOutage: boolean): Promise<Lock> {
+    const request = { ...options, name, owner: options.owner ?? this.#defaultOwner, retriesDuringOutage };
+    return new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 
   /**
@@ -209,11 +202,8 @@ async function keepKeyRegistered(
         return onChange?.('written');
       }
       reason = result;
-      await sleepOnClock(
-        connection.clock,
-        isTransientClusterError(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS,
-        stopSignal,
-      );
+      const pauseMs = isTransientClusterError(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS;
+      await sleepOnClock(connection.clock, pauseMs, stopSignal);
     }
   };
   const restoreLoop = (async () => {

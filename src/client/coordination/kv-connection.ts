@@ -1,14 +1,11 @@
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { Clock } from '../../raft/ports.ts';
+import type { RequestCallOptions } from '../client-types.ts';
 
-export interface KvCallOptions {
-  readonly signal?: AbortSignal;
-  readonly timeoutMs?: number;
+export interface KvCallOptions extends RequestCallOptions {
   /** For long polls: how long the node may delay its response, in milliseconds. */
   readonly delayMs?: number;
-  /** The name of the state machine that the request is for. If the cluster runs another, nothing is sent. */
-  readonly machine?: string;
   /** Whether the request creates a lease. If so, and the cluster's machine has no name, the client probes for `kv`. */
   readonly startsLease?: boolean;
 }

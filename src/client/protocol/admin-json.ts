@@ -1,5 +1,5 @@
-// The JSON bodies of membership changes, leadership transfers and upgrades. The parsers throw `bad-request` for an
-// invalid request, and `unsupported` for an invalid response.
+// The JSON bodies of membership changes, leadership transfers, upgrades and reservations. The parsers throw
+// `bad-request` for an invalid request, and `unsupported` for an invalid response.
 
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -7,7 +7,14 @@ import { isPeerUrl } from '../../lib/node-url.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import type { MembershipRequest, MembershipResult, TransferResult, UpgradeResult } from '../../raft/service.ts';
+import type {
+  MembershipRequest,
+  MembershipResult,
+  ReservationRequest,
+  ReservationResult,
+  TransferResult,
+  UpgradeResult,
+} from '../../raft/service.ts';
 
 /** Builds the body of `POST /raft/configuration`. The current configuration must have the index `expect`, if set. */
 export function toMembershipJson(request: MembershipRequest): unknown {
@@ -42,9 +49,9 @@ export function parseSetConfigurationRequest(body: Uint8Array): MembershipReques
 
 /** Parses the body of `POST /raft/transfer`. Returns the target's id, or null if the leader is to choose a voter. */
 export function parseTransferRequest(body: Uint8Array): NodeId | null {
-  const target = getField(tryParseJsonBytes(body), 'target');
-  if (target === null) return null;
-  const id = typeof target === 'string' ? parseNodeId(target) : undefined;
+  const json = tryParseJsonBytes(body);
+  if (getField(json, 'target') === null) return null;
+  const id = findNodeId(json, 'target');
   if (id === undefined) throw createBadRequestError('"target" must be null, or a string with the id of a node.');
   return id;
 }
@@ -52,13 +59,12 @@ export function parseTransferRequest(body: Uint8Array): NodeId | null {
 /** Parses a response that contains a log index, such as the response to `POST /raft/configuration`. */
 export function parseIndexResponse(body: Uint8Array): MembershipResult {
   const index = getField(tryParseJsonBytes(body), 'index');
-  if (typeof index !== 'number' || !Number.isSafeInteger(index) || index < 0) throw createNotRaftNodeError();
+  if (!isWholeNumber(index)) throw createNotRaftNodeError();
   return { index: logIndex(index) };
 }
 
 export function parseTransferResponse(body: Uint8Array): TransferResult {
-  const id = getField(tryParseJsonBytes(body), 'leaderId');
-  const leaderId = typeof id === 'string' ? parseNodeId(id) : undefined;
+  const leaderId = findNodeId(tryParseJsonBytes(body), 'leaderId');
   if (leaderId === undefined) throw createNotRaftNodeError();
   return { leaderId };
 }
@@ -69,6 +75,43 @@ export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
   const level = getField(json, 'level');
   if (typeof level !== 'number') throw createNotRaftNodeError();
   return { level, isRaised: getField(json, 'isRaised') === true };
+}
+
+/**
+ * Parses the body of `POST /raft/reserve`. A reservation is the exclusive permission to stop one node. `isShared` asks
+ * to reserve the node even if it is already reserved.
+ */
+export function parseReservationRequest(body: Uint8Array): ReservationRequest {
+  const json = tryParseJsonBytes(body);
+  const id = findNodeId(json, 'id');
+  const [ttlMs, owner] = [getField(json, 'ttlMs'), getField(json, 'owner')];
+  const isShared = getField(json, 'isShared') === true;
+  if (id !== undefined && isWholeNumber(ttlMs) && typeof owner === 'string') return { id, ttlMs, owner, isShared };
+  throw createBadRequestError('Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
+}
+
+/**
+ * Parses the response to `POST /raft/reserve`. `index` is the reservation's log index. After a rejection, it is null,
+ * `reserved` lists the nodes that are already reserved, and `unready` those that are unresponsive or behind.
+ */
+export function parseReservationResponse(body: Uint8Array): ReservationResult {
+  const json = tryParseJsonBytes(body);
+  const index = getField(json, 'index');
+  const parseIds = (name: string) => [getField(json, name) ?? []].flat().map(String);
+  return {
+    index: typeof index === 'number' ? index : null,
+    reserved: parseIds('reserved'),
+    unready: parseIds('unready'),
+  };
+}
+
+function findNodeId(json: unknown, fieldName: string): NodeId | undefined {
+  const text = getField(json, fieldName);
+  return typeof text === 'string' ? parseNodeId(text) : undefined;
+}
+
+function isWholeNumber(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
 function parseBooleanField(json: unknown, fieldName: string): boolean {
@@ -90,16 +133,13 @@ function parseAddresses(json: unknown, fieldName: string): readonly PeerAddress[
 }
 
 function parseAddress(json: unknown): PeerAddress {
-  const id = getField(json, 'id');
+  const id = findNodeId(json, 'id');
   const url = getField(json, 'url');
-  const parsedId = typeof id === 'string' ? parseNodeId(id) : undefined;
-  if (parsedId === undefined)
+  if (id === undefined)
     throw createBadRequestError('The id of a peer must be a string with an integer from 1 to 18446744073709551615.');
   if (typeof url !== 'string' || !isPeerUrl(url) || !URL.canParse(url))
-    throw createBadRequestError(
-      `The url of peer ${parsedId} must be the base URL of a node, such as http://127.0.0.1:7600.`,
-    );
-  return { id: parsedId, url: url.replace(/\/+$/, '') };
+    throw createBadRequestError(`The url of peer ${id} must be the base URL of a node, such as http://127.0.0.1:7600.`);
+  return { id, url: url.replace(/\/+$/, '') };
 }
 
 function toAddressJson({ id, url }: PeerAddress): unknown {
@@ -108,8 +148,7 @@ function toAddressJson({ id, url }: PeerAddress): unknown {
 
 function parseExpectedIndex(json: unknown): LogIndex | null {
   if (json === null) return null;
-  if (typeof json !== 'number' || !Number.isSafeInteger(json) || json < 0)
-    throw createBadRequestError('"expect" must be the index of a configuration.');
+  if (!isWholeNumber(json)) throw createBadRequestError('"expect" must be the index of a configuration.');
   return logIndex(json);
 }
 

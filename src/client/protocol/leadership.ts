@@ -52,9 +52,7 @@ export function findLeaderWithQuorum(
   );
   for (const { id, isHeard } of leader.members)
     if (isHeard === true && idsWithoutStatus.includes(id)) supporterIds.add(id);
-  const hasFollowerMajority = (voters: readonly MemberStatus[]): boolean =>
-    voters.filter(({ id }) => supporterIds.has(id)).length >= getQuorumSize(voters.length);
-  return getVoterSets(leader.members).every(hasFollowerMajority) ? leader : undefined;
+  return hasQuorum(leader.members, (id) => supporterIds.has(id)) ? leader : undefined;
 }
 
 /**
@@ -64,16 +62,17 @@ export function findLeaderWithQuorum(
 export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string | undefined {
   const members = findNewestConfigStatus(statuses)?.members ?? [];
   const newestFirst = statuses.toSorted((a, b) => b.term - a.term);
-  return (
-    newestFirst.find(({ leaderId, term }) => {
-      if (leaderId === null || statuses.some(({ id }) => id === leaderId)) return false;
-      const supportsLeader = (id: string): boolean =>
-        id === leaderId ||
-        statuses.some((status) => status.id === id && status.leaderId === leaderId && status.term === term);
-      return getVoterSets(members).every(
-        (voters) => voters.filter(({ id }) => supportsLeader(id)).length >= getQuorumSize(voters.length),
-      );
-    })?.leaderId ?? undefined
+  const witness = newestFirst.find(({ leaderId, term }) => {
+    if (leaderId === null || statuses.some(({ id }) => id === leaderId)) return false;
+    const followers = statuses.filter((status) => status.leaderId === leaderId && status.term === term);
+    return hasQuorum(members, (id) => id === leaderId || followers.some((status) => status.id === id));
+  });
+  return witness?.leaderId ?? undefined;
+}
+
+function hasQuorum(members: readonly MemberStatus[], isSupporter: (id: string) => boolean): boolean {
+  return getVoterSets(members).every(
+    (voters) => voters.filter(({ id }) => isSupporter(id)).length >= getQuorumSize(voters.length),
   );
 }
 

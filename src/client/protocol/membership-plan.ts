@@ -23,15 +23,8 @@ export function getStableMembership(status: NodeStatus): Membership {
 }
 
 /** Returns the membership with `member` as a voter or a learner, replacing any member with the same id. */
-export function planSetMember(
-  { voters, learners }: Membership,
-  member: PeerAddress,
-  suffrage: 'voter' | 'learner',
-): Membership {
-  const others = {
-    voters: voters.filter(({ id }) => id !== member.id),
-    learners: learners.filter(({ id }) => id !== member.id),
-  };
+export function planSetMember(membership: Membership, member: PeerAddress, suffrage: 'voter' | 'learner'): Membership {
+  const others = omitMember(membership, member.id);
   return suffrage === 'voter'
     ? { ...others, voters: [...others.voters, member] }
     : { ...others, learners: [...others.learners, member] };
@@ -58,8 +51,13 @@ export function planPromotion(membership: Membership, id: NodeId): Membership {
   throw createNotMemberError(id);
 }
 
-export function planRemoval({ voters, learners }: Membership, id: NodeId): Membership {
-  if (![...voters, ...learners].some((member) => member.id === id)) throw createNotMemberError(id);
+export function planRemoval(membership: Membership, id: NodeId): Membership {
+  if (![...membership.voters, ...membership.learners].some((member) => member.id === id))
+    throw createNotMemberError(id);
+  return omitMember(membership, id);
+}
+
+function omitMember({ voters, learners }: Membership, id: NodeId): Membership {
   return {
     voters: voters.filter((member) => member.id !== id),
     learners: learners.filter((member) => member.id !== id),
@@ -76,12 +74,10 @@ export function buildMembershipRequest(
 }
 
 function listMemberAddresses({ members }: NodeStatus, suffrage: MemberStatus['part']): readonly PeerAddress[] {
-  return (
-    members
-      // `part` is the member's suffrage: voter, learner, joining or leaving.
-      .filter((member) => member.part === suffrage)
-      .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }))
-  );
+  // `part` is the member's suffrage: voter, learner, joining or leaving.
+  return members
+    .filter(({ part }) => part === suffrage)
+    .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
 }
 
 function createNotMemberError(id: NodeId): RaftError {

@@ -163,6 +163,6 @@ export function postToServer(
     ...request,
     method: 'POST',
     headers: { 'content-type': 'application/octet-stream', ...headers },
-    ...(signal === undefined ? {} : { signal }),
+    signal,
   });
 }

@@ -10,7 +10,6 @@ import { createTlsConnectError } from './response-outcome.ts';
 export interface StreamOptions {
   readonly server: string;
   readonly path: string;
-  readonly headers: Readonly<Record<string, string>>;
   readonly headersTimeoutMs: number;
   /** The stream fails if its reader waits this long for data, in milliseconds. */
   readonly idleTimeoutMs: number;
@@ -31,16 +30,11 @@ export interface StreamResponse {
 
 /** Sends a GET request, and resolves when the response headers arrive. */
 export function openStream(agents: HttpAgents, options: StreamOptions): Promise<StreamResponse> {
-  const { server, path, headers, headersTimeoutMs, idleTimeoutMs, signal } = options;
+  const { server, path, headersTimeoutMs, idleTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     const agent = agents.findAgent(server);
     if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
-    const request = openRequest(`${server}${path}`, {
-      agent,
-      method: 'GET',
-      headers: { ...headers, ...agents.expectedCluster?.headers },
-      signal,
-    });
+    const request = openRequest(`${server}${path}`, { agent, headers: agents.expectedCluster?.headers, signal });
     const timer = setTimeout(() => request.destroy(createIdleTimeoutError(headersTimeoutMs)), headersTimeoutMs);
     // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {

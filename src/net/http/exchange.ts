@@ -14,7 +14,7 @@ export interface ExchangeRequest {
   readonly responseBytesMax: number;
   /** Whether a response longer than `responseBytesMax` is truncated. By default it fails with `too-long`. */
   readonly truncatesResponse?: boolean;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The result of an exchange. Network failures are expected, so they are results and not exceptions. */

@@ -1,9 +1,9 @@
 import {
   parseMembershipRequest,
+  parseReservationRequest,
   parseSetConfigurationRequest,
   parseTransferRequest,
 } from '../../client/protocol/admin-json.ts';
-import { parseReservationRequest } from '../../client/protocol/reservation.ts';
 import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
