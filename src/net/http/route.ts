@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Caller, Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
 
@@ -80,6 +81,11 @@ export const NDJSON_CONTENT_TYPE = 'application/x-ndjson';
 export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
+
+/** The role `null` means that anyone may call the route. */
+export function createGetRoute(path: string, role: Role | null, handle: Route['handle']): Route {
+  return { method: 'GET', path, role, bodyBytesMax: SMALL_BODY_BYTES_MAX, handle };
+}
 
 export function matchesPath(route: AnyRoute, path: string): boolean {
   return route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path));

@@ -41,32 +41,26 @@ const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
 
 /** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is one item. The ETag is the index of its last write. */
 export function createItemRoutes(store: ItemStore): readonly FastPathRoute[] {
-  const path = PATHS.items;
+  const itemRoute = { path: PATHS.items, isFrequent: true, asksForToken: true } as const;
   return [
     {
+      ...itemRoute,
       method: 'GET',
-      isFrequent: true,
-      path,
       role: 'read',
-      asksForToken: true,
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: (request) => (request.rest === '' ? handleList(store, request) : handleRead(store, request)),
     },
     {
+      ...itemRoute,
       method: 'PUT',
-      isFrequent: true,
-      path,
       role: 'write',
-      asksForToken: true,
       bodyBytesMax: COMMAND_BYTES_MAX,
       handle: (request) => handleWrite(store, request, parseValue(request)),
     },
     {
+      ...itemRoute,
       method: 'DELETE',
-      isFrequent: true,
-      path,
       role: 'write',
-      asksForToken: true,
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: (request) => handleWrite(store, request, null),
     },

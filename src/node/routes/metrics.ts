@@ -10,7 +10,7 @@ type Sample = readonly [value: number | null, labels?: Labels];
 
 /** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
 export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
-  const { totals, latencies, queues, peers, differences } = stats;
+  const { totals, latencies, queues, peers, differences, disk, state, leases = 0, locks } = stats;
   // Label peers by address, which is how operators and Prometheus identify a node.
   const getPeerLabels = (id: string): Labels => {
     const url = status.members.find((member) => member.id === id)?.url;
@@ -25,8 +25,14 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
     renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
     renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [[status.lastApplied]]),
-    ...renderSizeMetrics(stats),
-    ...renderLeaseMetrics(stats),
+    renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
+    renderGauge('raft_disk_free_bytes', 'Free space of the disk.', [[disk.freeBytes]]),
+    renderGauge('raft_state_bytes', 'Estimated memory of the state.', [[state?.bytes ?? null]]),
+    renderGauge('raft_state_max_bytes', 'With a larger state, the leader accepts only deletes.', [
+      [state?.bytesMax ?? null],
+    ]),
+    renderGauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
+    renderGauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
     renderCounter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
     renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
     renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
@@ -80,17 +86,6 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
   ].join('');
 }
 
-function renderSizeMetrics({ disk, state }: ServiceStats): readonly string[] {
-  return [
-    renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
-    renderGauge('raft_disk_free_bytes', 'Free space of the disk.', [[disk.freeBytes]]),
-    renderGauge('raft_state_bytes', 'Estimated memory of the state.', [[state?.bytes ?? null]]),
-    renderGauge('raft_state_max_bytes', 'With a larger state, the leader accepts only deletes.', [
-      [state?.bytesMax ?? null],
-    ]),
-  ];
-}
-
 /** Renders the standard `process_*` metrics, or nothing if the OS does not provide them. */
 function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readonly string[] {
   if (process === null) return [];
@@ -106,12 +101,8 @@ function renderCounter(name: string, help: string, value: number): string {
 }
 
 function renderGauge(name: string, help: string, samples: readonly Sample[]): string {
-  return renderMetricFamily(
-    name,
-    'gauge',
-    help,
-    samples.flatMap(([value, labels]) => (value === null ? [] : [formatSample(name, value, labels)])),
-  );
+  const lines = samples.flatMap(([value, labels]) => (value === null ? [] : [formatSample(name, value, labels)]));
+  return renderMetricFamily(name, 'gauge', help, lines);
 }
 
 function renderHistogram(name: string, help: string, { buckets, count, sumMs }: Latency): string {
@@ -136,11 +127,4 @@ function renderMetricFamily(name: string, type: string, help: string, lines: rea
 function formatSample(name: string, value: number, labels: Labels = {}): string {
   const labelTexts = Object.entries(labels).map(([label, labelValue]) => `${label}="${labelValue}"`);
   return `${name}${labelTexts.length === 0 ? '' : `{${labelTexts.join(',')}}`} ${value}\n`;
-}
-
-function renderLeaseMetrics({ leases = 0, locks }: NodeReport['stats']): readonly string[] {
-  return [
-    renderGauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
-    renderGauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
-  ];
 }

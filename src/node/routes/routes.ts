@@ -16,6 +16,7 @@ import {
   type AnyRoute,
   buildErrorResponse,
   buildJsonResponse,
+  createGetRoute,
   type FastPathRequest,
   type FastPathRoute,
   type Route,
@@ -23,7 +24,7 @@ import {
   type RouteResponse,
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
-import { includesRole, type Role } from '../../net/tls/roles.ts';
+import { includesRole } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { createGetQuery } from '../../raft/kv/get-query.ts';
 import { encodeKvRequest } from '../../raft/kv/protocol.ts';
@@ -36,13 +37,12 @@ import {
   READ_TYPED,
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
+import { handleLog, handleSnapshot } from './backup-routes.ts';
 import { createBatchRoutes } from './batch-routes.ts';
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
-import { createLogRoute } from './log-route.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
-import { createSnapshotRoutes } from './snapshot-route.ts';
-import { createWatchRoute } from './watch-route.ts';
+import { handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
@@ -98,9 +98,18 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     ...frequentRoutes,
     createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toOptionsWithSignal),
-    ...createSnapshotRoutes(service, toOptionsWithSignal),
+    createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
+    // A follower fetches the leader's read index here, so that its snapshot includes every acknowledged command.
+    {
+      method: 'POST',
+      path: PATHS.readIndex,
+      role: 'peer',
+      bodyBytesMax: SMALL_BODY_BYTES_MAX,
+      handle: async (request: RouteRequest) =>
+        buildJsonResponse(200, { index: await service.readIndex(toOptionsWithSignal(request)) }),
+    },
     ...createKvRoutes(options),
-    createLogRoute(service, (request) => requireSameCluster(node.clusterId, request)),
+    createGetRoute(PATHS.log, 'read', (request) => handleLog(service, requireSameCluster(node.clusterId, request))),
     createGetRoute(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
       return buildJsonResponse(200, buildNodeReport(options));
@@ -119,7 +128,9 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
 /** If the node runs a user's machine, the key-value routes return an error, because a 404 looks like a missing key. */
 function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesOptions): readonly AnyRoute[] {
   const itemRoutes = createItemRoutes(createItemStore(service, clusterId));
-  const watchRoute = createWatchRoute(service, (request) => requireSameCluster(clusterId, request));
+  const watchRoute = createGetRoute(PATHS.watch, 'read', (request) =>
+    handleWatch(service, requireSameCluster(clusterId, request)),
+  );
   if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
   const handle = (): never => {
     throw new WrongMachineError(`This cluster runs ${describeMismatch(machine, 'kv')}.`, [], 'unsupported');
@@ -154,16 +165,7 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
 
 /** `GET /livez` always succeeds: a restart would not help a node that is still starting or has no leader. */
 export function createLivenessRoute(): Route {
-  // The role `null` means that anyone may call the route.
   return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ok\n' }));
-}
-
-function createGetRoute(
-  path: string,
-  role: Role | null,
-  handle: (request: RouteRequest) => RouteResponse | Promise<RouteResponse>,
-): Route {
-  return { method: 'GET', path, role, bodyBytesMax: SMALL_BODY_BYTES_MAX, handle };
 }
 
 function handleCommand(

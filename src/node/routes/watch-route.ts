@@ -1,11 +1,9 @@
 import type { WatchLine } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { PATHS } from '../../net/http/paths.ts';
+import { INDEX_MAX, KEY_BYTES_MAX } from '../../lib/limits.ts';
 import {
   NDJSON_CONTENT_TYPE,
-  type Route,
   type RouteRequest,
   type StreamedRouteResponse,
   toErrorBody,
@@ -14,18 +12,8 @@ import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
 
-/** Streams a JSON line for each change, with heartbeats in between. `checkRequest` throws to reject a request. */
-export function createWatchRoute(service: RaftService, checkRequest: (request: RouteRequest) => RouteRequest): Route {
-  return {
-    method: 'GET',
-    path: PATHS.watch,
-    role: 'read',
-    bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: (request) => handleWatch(service, checkRequest(request)),
-  };
-}
-
-async function handleWatch(
+/** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
+export async function handleWatch(
   service: RaftService,
   { query, signal, isHeadRequest }: RouteRequest,
 ): Promise<StreamedRouteResponse> {
@@ -63,10 +51,7 @@ function formatWatchUpdate({ changes, index, leader }: WatchNews, memberUrls: re
 }
 
 function listMemberUrls(service: RaftService): readonly string[] {
-  return service
-    .status()
-    .members.map(({ url }) => url)
-    .filter((url) => url !== null);
+  return service.status().members.flatMap(({ url }) => url ?? []);
 }
 
 function formatWatchLine(line: WatchLine): string {

@@ -1,9 +1,7 @@
 import { getHttpStatus, type RaftErrorCode } from '../../../lib/errors.ts';
-import { SMALL_BODY_BYTES_MAX } from '../../../lib/limits.ts';
 import { PATHS } from '../../../net/http/paths.ts';
-import { type AnyRoute, matchesPath } from '../../../net/http/route.ts';
-import { type Operation, toJsonContent } from './operation.ts';
-import { OPERATIONS } from './operations.ts';
+import { type AnyRoute, createGetRoute, matchesPath } from '../../../net/http/route.ts';
+import { OPERATIONS, type Operation, toJsonContent } from './operations.ts';
 import { string } from './schema-builders.ts';
 import { errorBody, SCHEMAS } from './schemas.ts';
 
@@ -19,19 +17,11 @@ const NOT_MODIFIED = '304';
 /** Returns `routes` plus `GET /openapi.json`, which describes them all. */
 export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): readonly AnyRoute[] {
   let cachedDocument: string | undefined;
-  const allRoutes: readonly AnyRoute[] = [
-    ...routes,
-    {
-      method: 'GET',
-      path: PATHS.description,
-      role: null,
-      bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: () => {
-        cachedDocument ??= `${renderOpenApiDocument(allRoutes, version)}\n`;
-        return { status: 200, contentType: 'application/json', body: cachedDocument };
-      },
-    },
-  ];
+  const describingRoute = createGetRoute(PATHS.description, null, () => {
+    cachedDocument ??= `${renderOpenApiDocument(allRoutes, version)}\n`;
+    return { status: 200, contentType: 'application/json', body: cachedDocument };
+  });
+  const allRoutes: readonly AnyRoute[] = [...routes, describingRoute];
   return allRoutes;
 }
 
@@ -78,13 +68,8 @@ function buildOperationObject(operation: Operation, { role }: AnyRoute): unknown
   };
 }
 
-function buildResponsesObject({
-  response,
-  responseHeaders,
-  errors,
-  extraStatuses = {},
-  errorContent,
-}: Operation): unknown {
+function buildResponsesObject(operation: Operation): unknown {
+  const { response, responseHeaders, errors, extraStatuses, errorContent } = operation;
   const errorContentByType = { ...toJsonContent(errorBody), ...errorContent };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
   const statusDescriptions = codes.map((code) => {

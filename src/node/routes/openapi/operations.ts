@@ -1,35 +1,77 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
-import {
-  BYTES_CONTENT,
-  CONSISTENCY_PARAMETER,
-  defineHeaderParameter,
-  defineQueryParameter,
-  MACHINE_CONTENT,
-  type Operation,
-  type OperationParameter,
-  SESSION_PARAMETERS,
-  TEXT_CONTENT,
-  toJsonContent,
-  toNdjsonContent,
-} from './operation.ts';
-import { integer, string } from './schema-builders.ts';
-import {
-  commandResultLine,
-  itemPage,
-  membershipRequest,
-  nodeReport,
-  nodeStatus,
-  probeResult,
-  reservationRequest,
-  reservationResult,
-  setConfigurationRequest,
-  transferRequest,
-  transferResult,
-  upgradeResult,
-  watchLine,
-  writeResult,
-} from './schemas.ts';
+import { NDJSON_CONTENT_TYPE } from '../../../net/http/route.ts';
+import { bytes, enumeration, integer, type Schema, string } from './schema-builders.ts';
+import * as schemas from './schemas.ts';
+
+/** The OpenAPI description of one method and path. Other details, such as the required role, come from its route. */
+export interface Operation {
+  /** The name of the function in a generated client. */
+  readonly id: string;
+  readonly tag: string;
+  readonly summary: string;
+  readonly isDeprecated?: true;
+  readonly parameters?: readonly OperationParameter[];
+  readonly body?: BodySchemas;
+  /** The body of the 200 response. */
+  readonly response: BodySchemas;
+  readonly responseHeaders?: readonly string[];
+  /** The error codes that a client should expect. Each code determines its HTTP status. */
+  readonly errors: readonly RaftErrorCode[];
+  /** Descriptions of further status codes. All except 304 have an `ErrorBody`. */
+  readonly extraStatuses?: Readonly<Record<number, string>>;
+  /** Further media types of error responses, for a route whose errors are not always an `ErrorBody`. */
+  readonly errorContent?: BodySchemas;
+}
+
+interface OperationParameter {
+  readonly name: string;
+  readonly in: 'path' | 'query' | 'header';
+  readonly required?: boolean;
+  readonly description?: string;
+  readonly schema: Schema<never>;
+}
+
+/** The schemas of a request or response body, by media type. `Schema<never>` stands for any schema. */
+type BodySchemas = Readonly<Record<string, { readonly schema: Schema<never> }>>;
+
+const TEXT_CONTENT: BodySchemas = { 'text/plain': { schema: string } };
+
+const BYTES_CONTENT: BodySchemas = { 'application/octet-stream': { schema: bytes } };
+
+/** The body of a state machine command or response: text for the key-value store, otherwise arbitrary bytes. */
+const MACHINE_CONTENT: BodySchemas = { ...TEXT_CONTENT, ...BYTES_CONTENT };
+
+export function toJsonContent(schema: Schema<never>): BodySchemas {
+  return { 'application/json': { schema } };
+}
+
+/** One JSON document per line. OpenAPI 3.0 cannot express this, hence the extension `x-line`. */
+function toNdjsonContent(lineSchema: Schema<never>): BodySchemas {
+  return { [NDJSON_CONTENT_TYPE]: { schema: { ...string, 'x-line': lineSchema } } };
+}
+
+function defineQueryParameter(name: string, description: string, schema: Schema<never> = string): OperationParameter {
+  return { name, in: 'query', description, schema };
+}
+
+function defineHeaderParameter(name: string, description: string, schema: Schema<never> = string): OperationParameter {
+  return { name, in: 'header', description, schema };
+}
+
+const CONSISTENCY_PARAMETER = defineQueryParameter(
+  'consistency',
+  '`stale` reads what this node has applied.',
+  enumeration('linearizable', 'stale'),
+);
+
+/** The session headers, which ensure that a command is applied only once even if it is retried. */
+const SESSION_PARAMETERS: readonly OperationParameter[] = [
+  defineHeaderParameter(HEADERS.session, 'The id of a session: 32 hexadecimal digits. Send all four headers or none.'),
+  defineHeaderParameter(HEADERS.sequence, 'The number of the command in its session, from 1.', integer),
+  defineHeaderParameter(HEADERS.acknowledged, 'The lowest number without a response so far.', integer),
+  defineHeaderParameter(HEADERS.sessionOpened, '`lastApplied` of a node when the session began.', integer),
+];
 
 /** The errors that any request handled by the leader can return. */
 const LEADER_ERRORS: readonly RaftErrorCode[] = ['no-leader', 'not-leader', 'too-many', 'unreachable'];
@@ -93,7 +135,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       defineQueryParameter('limit', 'The maximum number of items.', integer),
       CONSISTENCY_PARAMETER,
     ],
-    response: toJsonContent(itemPage),
+    response: toJsonContent(schemas.itemPage),
     errors: READ_ERRORS,
   },
   'GET /kv/{key}': {
@@ -126,7 +168,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       ...SESSION_PARAMETERS,
     ],
     body: TEXT_CONTENT,
-    response: toJsonContent(writeResult),
+    response: toJsonContent(schemas.writeResult),
     responseHeaders: ['ETag'],
     errors: WRITE_ERRORS,
     extraStatuses: { 400: BAD_WRITE_DESCRIPTION, 412: 'The condition does not hold. Nothing was written.' },
@@ -136,7 +178,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'items',
     summary: 'Delete an item.',
     parameters: [KEY_PARAMETER, IF_MATCH_PARAMETER, ...SESSION_PARAMETERS],
-    response: toJsonContent(writeResult),
+    response: toJsonContent(schemas.writeResult),
     errors: WRITE_ERRORS,
     extraStatuses: {
       400: BAD_WRITE_DESCRIPTION,
@@ -162,7 +204,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     summary: 'Apply many commands, one per line.',
     parameters: SESSION_PARAMETERS,
     body: TEXT_CONTENT,
-    response: toNdjsonContent(commandResultLine),
+    response: toNdjsonContent(schemas.commandResultLine),
     errors: [],
   },
   'POST /raft/query': {
@@ -204,7 +246,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
         '`true`: accept several changes with the same index. All but the last have `more`.',
       ),
     ],
-    response: toNdjsonContent(watchLine),
+    response: toNdjsonContent(schemas.watchLine),
     errors: ['bad-request', 'no-leader', 'not-leader', 'too-many', 'compacted', 'unsupported'],
   },
   'GET /raft/snapshot': {
@@ -226,14 +268,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'getStatus',
     tag: 'cluster',
     summary: 'The status of the node, and the cluster from its point of view.',
-    response: toJsonContent(nodeStatus),
+    response: toJsonContent(schemas.nodeStatus),
     errors: [],
   },
   'GET /raft/stats': {
     id: 'getStats',
     tag: 'cluster',
     summary: 'The same, with measurements and recent events.',
-    response: toJsonContent(nodeReport),
+    response: toJsonContent(schemas.nodeReport),
     errors: [],
   },
   'GET /raft/peer': {
@@ -241,7 +283,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'cluster',
     summary: 'The stats of another member, as this node receives them.',
     parameters: [{ ...defineQueryParameter('id', 'The id of the member.'), required: true }],
-    response: toJsonContent(probeResult),
+    response: toJsonContent(schemas.probeResult),
     errors: ['bad-request'],
   },
   'GET /raft/id': { id: 'getId', tag: 'cluster', summary: 'The id of the node.', response: TEXT_CONTENT, errors: [] },
@@ -249,8 +291,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'setMembers',
     tag: 'cluster',
     summary: 'Replace the members of the cluster. The response is sent when the new members are in effect.',
-    body: toJsonContent(membershipRequest),
-    response: toJsonContent(writeResult),
+    body: toJsonContent(schemas.membershipRequest),
+    response: toJsonContent(schemas.writeResult),
     errors: MEMBERSHIP_CHANGE_ERRORS,
   },
   'POST /raft/setconfiguration': {
@@ -258,7 +300,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'cluster',
     summary: 'The same for programs of peterbourgon/raft. Errors are text.',
     isDeprecated: true,
-    body: toJsonContent(setConfigurationRequest),
+    body: toJsonContent(schemas.setConfigurationRequest),
     response: TEXT_CONTENT,
     errors: MEMBERSHIP_CHANGE_ERRORS,
     errorContent: TEXT_CONTENT,
@@ -267,23 +309,23 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'transferLeadership',
     tag: 'cluster',
     summary: 'Make another node the leader.',
-    body: toJsonContent(transferRequest),
-    response: toJsonContent(transferResult),
+    body: toJsonContent(schemas.transferRequest),
+    response: toJsonContent(schemas.transferResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'change-in-progress', 'unsupported', 'outcome-unknown'],
   },
   'POST /raft/upgrade': {
     id: 'finishUpgrade',
     tag: 'cluster',
     summary: 'Finish an upgrade. Only the leader accepts this.',
-    response: toJsonContent(upgradeResult),
+    response: toJsonContent(schemas.upgradeResult),
     errors: ['not-leader', 'unsupported', 'outcome-unknown'],
   },
   'POST /raft/reserve': {
     id: 'reserveStop',
     tag: 'cluster',
     summary: 'Reserve the stop of a node. Only the leader accepts this.',
-    body: toJsonContent(reservationRequest),
-    response: toJsonContent(reservationResult),
+    body: toJsonContent(schemas.reservationRequest),
+    response: toJsonContent(schemas.reservationResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
   },
   'GET /metrics': {

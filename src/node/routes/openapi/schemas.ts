@@ -68,6 +68,8 @@ const member = object<MemberStatus>({
   mayBeOriginal: optional(boolean),
 });
 
+const role = enumeration('follower', 'pre-candidate', 'candidate', 'leader');
+
 export const nodeStatus = object<NodeStatus>({
   id,
   name: string,
@@ -75,7 +77,7 @@ export const nodeStatus = object<NodeStatus>({
   incarnation: string,
   version: string,
   pid: integer,
-  role: enumeration('follower', 'pre-candidate', 'candidate', 'leader'),
+  role,
   term: integer,
   votedFor: nullable(id),
   leaderId: nullable(id),
@@ -125,8 +127,6 @@ const linkStats = object<LinkStats>({
   reachedMs: nullable(number),
   acceptedMs: nullable(number),
 });
-
-const role = enumeration('follower', 'pre-candidate', 'candidate', 'leader');
 
 const serviceEvent = object<ServiceEvent>({
   atMs: number,

@@ -1,0 +1,26 @@
+import { RaftError } from '../../lib/errors.ts';
+import { encodeFrames } from '../../logfmt/frame.ts';
+import { encodeSnapshot } from '../../logfmt/snapshot.ts';
+import { HEADERS } from '../../net/http/paths.ts';
+import type { RouteRequest, RouteResponse, StreamedRouteResponse } from '../../net/http/route.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import type { RaftService, RequestOptions } from '../../raft/service.ts';
+
+/** `GET /raft/snapshot` returns a snapshot file that includes every command acknowledged before the request. */
+export async function handleSnapshot(service: RaftService, options: RequestOptions): Promise<StreamedRouteResponse> {
+  const { info, state } = await service.snapshot(options);
+  return { status: 200, contentType: 'application/octet-stream', chunks: encodeSnapshot(info, state) };
+}
+
+/** `GET /raft/log?from=INDEX` returns committed entries in the on-disk format of the log. */
+export async function handleLog(service: RaftService, { query }: RouteRequest): Promise<RouteResponse> {
+  const fromText = query.get('from') ?? '1';
+  if (!/^[1-9]\d{0,14}$/.test(fromText))
+    throw new RaftError('bad-request', `"from" must be an index, not "${fromText}".`);
+  const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(fromText)));
+  const headers = {
+    ...(commitIndex === null ? {} : { [HEADERS.commitIndex]: String(commitIndex) }),
+    ...(stateHash === undefined ? {} : { [HEADERS.stateHash]: String(stateHash) }),
+  };
+  return { status: 200, contentType: 'application/octet-stream', body: encodeFrames(entries), headers };
+}
