@@ -68,13 +68,13 @@ export async function openDataDirectory(
   const { disk, directory, id, name, blankDirectory, lock } = options;
   // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
-  const isNew = await isUninitialized(disk);
+  const isNew = (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
   const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
   // Derive the cluster id only for a new directory. After a recovery, the stored id differs from the derived one.
   const clusterId = isJoining
     ? await options.findCluster?.()
-    : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
+    : (options.clusterId ?? (isNew && members !== undefined ? deriveClusterId(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
     // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
@@ -87,14 +87,6 @@ export async function openDataDirectory(
     url: peer.url === IN_PROCESS_URL ? undefined : peer.url,
   }));
   return { ...opened, self: identity, members: storedMembers };
-}
-
-function deriveIdIfMembersKnown(members: readonly PeerAddress[] | undefined): string | undefined {
-  return members === undefined ? undefined : deriveClusterId(members);
-}
-
-async function isUninitialized(disk: Disk): Promise<boolean> {
-  return (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
 }
 
 /** Reads the identity from a data directory. Returns undefined if `node.json` is missing or damaged. */

@@ -66,16 +66,17 @@ export class HttpNetwork implements Network {
   readonly #raftServer: Server;
   readonly #options: HttpNetworkOptions;
   readonly #httpServer: HttpServer;
+  readonly #peerProbe: NodeProbe;
   #listenPromise: Promise<string> | undefined;
   #listenUrl: string | undefined;
   #forwarder: HttpForwarder | undefined;
-  #peerProbe: NodeProbe | undefined;
   /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
   #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
 
   constructor(server: Server, options: HttpNetworkOptions) {
     this.#raftServer = server;
     this.#options = options;
+    this.#peerProbe = new NodeProbe(options.tls?.credentials);
     this.#httpServer = new HttpServer({
       routes: [createIdRoute(server.id), createLivenessRoute()],
       headers: {},
@@ -93,8 +94,7 @@ export class HttpNetwork implements Network {
 
   async open(node: NetworkNode): Promise<Connection> {
     const { self } = node;
-    const { machine, logger, protocol = 'stream', faultyLinks, moved, dataDir } = this.#options;
-    const { tls } = this.#options;
+    const { machine, logger, protocol = 'stream', faultyLinks, moved, dataDir, tls } = this.#options;
     const credentials = tls?.credentials;
     if (tls !== undefined && protocol === 'http')
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
@@ -171,7 +171,7 @@ export class HttpNetwork implements Network {
   async close(): Promise<void> {
     await this.#httpServer.close(CLOSE_GRACE_MS);
     await this.#forwarder?.close();
-    this.#peerProbe?.close();
+    this.#peerProbe.close();
   }
 
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
@@ -206,9 +206,8 @@ export class HttpNetwork implements Network {
    * A built-in or unnamed machine needs no check here: the nodes then compare machines in their hello headers.
    */
   async #checkPeerMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
-    const { machine, tls } = this.#options;
+    const { machine } = this.#options;
     if (machine === null || isBuiltInName(machine)) return peer;
-    this.#peerProbe ??= new NodeProbe(tls?.credentials);
     const result = await this.#peerProbe.fetchReport(url, { timeoutMs: PEER_TIMEOUT_MS });
     if (result.type !== 'report')
       throw new RaftError('unreachable', `Node ${id} at ${url} does not report its status.`);
@@ -227,15 +226,11 @@ export class HttpNetwork implements Network {
     if (memberUrl === undefined) return undefined;
     const url = this.#getUrlIfAllowed(memberUrl);
     if (url === undefined) return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
-    this.#peerProbe ??= new NodeProbe(this.#options.tls?.credentials);
     return this.#peerProbe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
   }
 
   async #listen(): Promise<string> {
-    const { host, port } = await this.#httpServer.listen({
-      port: this.#options.port,
-      ...(this.#options.host === undefined ? {} : { host: this.#options.host }),
-    });
+    const { host, port } = await this.#httpServer.listen(this.#options);
     this.#listenUrl = `${this.#options.tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`;
     return this.#listenUrl;
   }

@@ -59,7 +59,7 @@ export function resolveNodeSettings(
   // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
   // have migrated to TLS while a service definition still passes the old URLs.
   const isFirstStart = !existsSync(joinPath(dataDir, NODE_FILE));
-  if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags), format);
+  if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(flags, format);
   const settings = {
     id,
     name: flags.name ?? savedSettings?.name ?? `node-${id}`,
@@ -71,17 +71,10 @@ export function resolveNodeSettings(
   };
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
-  if (join !== undefined)
-    return {
-      ...settings,
-      join,
-      peers: undefined,
-      advertise: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format),
-    };
+  const getReachableUrl = () => selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format);
+  if (join !== undefined) return { ...settings, join, peers: undefined, advertise: getReachableUrl() };
   const isSingleNode = isFirstStart && flags.peers === undefined;
-  const peers = isSingleNode
-    ? [{ id, url: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format) }]
-    : flags.peers;
+  const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };
 }
 
@@ -106,16 +99,13 @@ export function requireSavedMachine(machine: string, saved: StartupSettings | un
   );
 }
 
-function rejectPlaintextUrls(urls: readonly string[], format = formatFlag): void {
-  const plaintextUrl = urls.find((url) => url.startsWith('http:'));
+function rejectPlaintextUrls({ advertise, peers = [], join }: NodeFlags, format: SettingFormatter): void {
+  const urls = [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])];
+  const plaintextUrl = urls.find((url) => url?.startsWith('http:'));
   if (plaintextUrl === undefined) return;
   throw createUsageError(`${plaintextUrl} does not use TLS, but ${format('tls')} is given.`, [
     `Use ${plaintextUrl.replace('http:', 'https:')}, or omit ${format('tls')}.`,
   ]);
-}
-
-function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly string[] {
-  return [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])].filter((url) => url !== undefined);
 }
 
 function resolveTiming(

@@ -7,7 +7,6 @@ import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/lin
 import type { Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
-import type { Validity } from '../net/tls/validity.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createBuiltInMachine, type MachineType } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -120,16 +119,20 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     await lock.update({ url });
     await server.start();
     await saveStartupSettings(disk, toStartupSettings(options));
-    if (tls !== undefined) scheduleTransferBeforeExpiry(server, () => tls.credentials.validity, logger);
+    if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
-    const joined = joinOrThrowStopReason(server, options, options.advertise ?? url, {
-      credentials: tls?.credentials,
-      hadEntriesAtStartup,
-    }).then(async () => {
-      // Save the settings without `join`, so that a restart does not request the original voting rights again.
-      if (options.join !== undefined)
-        await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
-    });
+    const startState = { credentials: tls?.credentials, hadEntriesAtStartup };
+    const joined = joinUnlessMember(server, options, options.advertise ?? url, startState).then(
+      async () => {
+        // Save the settings without `join`, so that a restart does not request the original voting rights again.
+        if (options.join !== undefined)
+          await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
+      },
+      async (error: unknown) => {
+        // If the join failed because the server has stopped with an error, throw the server's error instead.
+        throw (server.isRunning ? null : await server.stopped) ?? error;
+      },
+    );
     // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
     joined.catch(() => {});
     return { id: options.id, server, url, stopped: server.stopped, joined, stop: () => server.stop() };
@@ -156,20 +159,6 @@ interface JoinStartupState {
    * the leader may replicate to this node before it has requested to join.
    */
   readonly hadEntriesAtStartup: boolean;
-}
-
-/** If the join fails because the server has stopped with an error, throws the server's error instead. */
-async function joinOrThrowStopReason(
-  server: Server,
-  options: NodeOptions,
-  url: string,
-  startState: JoinStartupState,
-): Promise<void> {
-  try {
-    await joinUnlessMember(server, options, url, startState);
-  } catch (error) {
-    throw (server.isRunning ? null : await server.stopped) ?? error;
-  }
 }
 
 /**
@@ -214,16 +203,9 @@ function createNodeServer(
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
   const { electionTimeoutMs, heartbeatMs, join } = options;
-  const directoryOptions = {
-    disk,
-    directory,
-    id,
-    name,
-    clusterId,
-    blankDirectory,
-    lock,
-    findCluster: join && (async () => (await fetchClusterStatus(join.servers, options.machine, credentials)).clusterId),
-  };
+  const findCluster =
+    join && (async () => (await fetchClusterStatus(join.servers, options.machine, credentials)).clusterId);
+  const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, findCluster };
   return createSystemServer({
     id,
     name,
@@ -284,10 +266,10 @@ function readFileOrEmpty(file: string): string {
  * open peer connections, while no client could connect to it. Transfers only once per certificate: the peers'
  * certificates may be expiring too, and leadership would then move in circles.
  */
-function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validity | undefined, logger: Logger): void {
+function scheduleTransferBeforeExpiry(server: Server, credentials: Credentials, logger: Logger): void {
   let handledExpiryAtMs: number | undefined;
   const timer = setInterval(() => {
-    const { endsMs } = getValidity() ?? {};
+    const { endsMs } = credentials;
     const expiresSoon =
       endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
     if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;

@@ -62,7 +62,7 @@ export async function prepareRejoin(
 ): Promise<{ readonly oldDataDir: string; readonly join: JoinOptions }> {
   const { dataDir, id, startup, targetCluster, certificate, withProgress, lock } = options;
   await requireCanRejoin(targetCluster, { id, machine: startup?.machine ?? null, certificate });
-  const { members } = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
+  const { members } = await fetchLeaderStatus(targetCluster);
   const member = members.find((each) => each.id === id);
   const suffrage = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
   const joinOptions = { servers: targetCluster.servers, part: suffrage };
@@ -108,7 +108,7 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
   const probe = new NodeProbe(targetCluster.credentials);
   try {
     for (;;) {
-      const leaderStatus = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
+      const leaderStatus = await fetchLeaderStatus(targetCluster);
       const member = leaderStatus.members.find((each) => each.id === id);
       // `isHeard`: the leader has heard from the member within an election timeout.
       if (member?.isHeard !== true) return member;
@@ -139,49 +139,38 @@ function toJoinSuffrage({ part }: Pick<MemberStatus, 'part'>): JoinSuffrage {
  * would not admit it (`unsupported`, `unreachable`).
  */
 export async function requireCanRejoin(targetCluster: ClusterEndpoints, node: RejoiningNode): Promise<void> {
-  const leader = await waitForQuorumWithout(targetCluster, node.id);
-  requireQuorumWithout(leader, node.id);
+  const leader = await requireQuorumWithout(targetCluster, node.id);
   await requireLeaderWouldAdmit(leader, node);
 }
 
-/**
- * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status
- * even on timeout. The wait is needed because a new leader hears from a follower only once that follower's disk has
- * synced.
- */
-async function waitForQuorumWithout(targetCluster: ClusterEndpoints, id: string): Promise<NodeStatus> {
-  const fetchLeader = async () => requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
-  let leader = await fetchLeader();
-  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
-  while (!checkQuorumWithout(leader, id).hasQuorum && performance.now() < deadlineAtMs) {
-    await delay(LEADER_POLL_MS);
-    leader = await fetchLeader();
-  }
-  return leader;
+export async function fetchLeaderStatus(targetCluster: ClusterEndpoints): Promise<NodeStatus> {
+  return requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
 }
 
-interface QuorumCheck {
-  /** The voters that the leader hears from, excluding the rejoining node. */
-  readonly reachableVoters: number;
-  /** Includes the rejoining node. */
-  readonly totalVoters: number;
-  readonly hasQuorum: boolean;
-}
-
-function checkQuorumWithout({ members }: NodeStatus, id: string): QuorumCheck {
+function checkQuorumWithout({ members }: NodeStatus, id: string) {
   const voters = members.filter(({ part }) => part === 'voter');
   const reachableVoters = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
   return { reachableVoters, totalVoters: voters.length, hasQuorum: reachableVoters >= getQuorumSize(voters.length) };
 }
 
-function requireQuorumWithout(leader: NodeStatus, id: string): void {
+/**
+ * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status.
+ * The wait is needed because a new leader hears from a follower only once that follower's disk has synced.
+ */
+async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string): Promise<NodeStatus> {
+  let leader = await fetchLeaderStatus(targetCluster);
+  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
+  while (!checkQuorumWithout(leader, id).hasQuorum && performance.now() < deadlineAtMs) {
+    await delay(LEADER_POLL_MS);
+    leader = await fetchLeaderStatus(targetCluster);
+  }
   if (leader.configuration.phase !== 'stable')
     throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
   const { reachableVoters, totalVoters, hasQuorum } = checkQuorumWithout(leader, id);
   // A sole voter never passes this check, which is right: it has no peer to copy the data from.
-  if (hasQuorum) return;
+  if (hasQuorum) return leader;
   throw new RaftError(
     'no-leader',
     `Without this node, the leader hears ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,

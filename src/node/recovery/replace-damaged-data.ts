@@ -1,7 +1,6 @@
 import { readdir } from 'node:fs/promises';
-import { type ClusterEndpoints, fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
+import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
@@ -12,7 +11,7 @@ import { NodeDisk } from '../../raft/storage/node-disk.ts';
 import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { readNodeIdentity } from '../data-directory.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
-import { prepareRejoin } from './rejoin.ts';
+import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
@@ -95,7 +94,7 @@ async function requireMembership(
   targetCluster: ClusterEndpoints,
   self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
 ): Promise<void> {
-  const { clusterId, members } = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
+  const { clusterId, members } = await fetchLeaderStatus(targetCluster);
   const member = members.find(({ id }) => id === self.id);
   if (self.clusterId !== undefined && self.clusterId !== clusterId)
     throw new RaftError('configuration', 'They belong to another cluster.');
