@@ -1,4 +1,4 @@
-import { RaftError } from './errors.ts';
+import { createUsageError } from './errors.ts';
 
 /** What is known about a node from a local cluster's directory or from an earlier response. */
 export interface KnownNode {
@@ -19,9 +19,9 @@ export function findNode<T extends KnownNode>(nodes: readonly T[], text: string)
     matchersByPriority.map((matches) => nodes.filter(matches)).find(({ length }) => length > 0) ?? [];
   if (matchingNodes.length <= 1) return matchingNodes[0];
   const candidates = matchingNodes.map(({ id, url }) => (url === '' ? id : `${id} at ${url}`));
-  throw new RaftError('usage', `"${text}" could be ${candidates.join(' or ')}. Nothing was done.`, {
-    suggestions: ['Use the id of the node that you mean.'],
-  });
+  throw createUsageError(`"${text}" could be ${candidates.join(' or ')}. Nothing was done.`, [
+    'Use the id of the node that you mean.',
+  ]);
 }
 
 function matchesAddress(url: string, text: string, isSameHost: (a: string, b: string) => boolean): boolean {

@@ -1,6 +1,6 @@
 // Turns the node addresses that users type or paste into base URLs, and catches common mistakes.
 
-import { RaftError } from './errors.ts';
+import { createUsageError } from './errors.ts';
 import { MEMBER_URL_BYTES_MAX } from './limits.ts';
 
 /** Invisible characters that get copied along with text from web pages and chats. */
@@ -61,14 +61,11 @@ export function suggestAddress(text: string): string {
 export function throwIfAmbiguousIp(address: string): void {
   const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?:[:/]|$)/i.exec(address) ?? [];
   if (!PORT_ONLY_PATTERN.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
-    throw new RaftError('usage', `"${host}" is not a complete IP address.`, {
-      suggestions: ['Write all four numbers, such as 10.0.0.1.'],
-    });
+    throw createUsageError(`"${host}" is not a complete IP address.`, ['Write all four numbers, such as 10.0.0.1.']);
   // Zero padding is harmless for numbers up to 7, which are the same in octal.
   if (!/(^|\.)0+([1-9]\d|[89])/.test(host)) return;
   const decimal = host.replace(/(^|\.)0+(?=\d)/g, '$1');
-  throw new RaftError(
-    'usage',
+  throw createUsageError(
     `The numbers in "${host}" begin with 0, which can mean octal. Use ${decimal} if they are decimal.`,
   );
 }
@@ -77,9 +74,9 @@ export function throwIfAmbiguousIp(address: string): void {
 export function parseBaseUrl(text: string, scheme?: Scheme): string {
   const url = tryParseBaseUrl(text, scheme);
   if (url !== undefined) return url;
-  throw new RaftError('usage', `"${text}" is not the address of a node.`, {
-    suggestions: [`Use an address such as http://${suggestAddress(text)}.`],
-  });
+  throw createUsageError(`"${text}" is not the address of a node.`, [
+    `Use an address such as http://${suggestAddress(text)}.`,
+  ]);
 }
 
 /** Parses a client's `servers` option, which in JavaScript can be anything. Throws `usage` if empty or invalid. */
@@ -90,16 +87,15 @@ export function parseBaseUrls(servers: unknown, scheme: Scheme): readonly string
     .filter((text) => text !== '')
     .map((text) => parseBaseUrl(text, scheme));
   if (urls.length > 0) return urls;
-  throw new RaftError('usage', 'A client needs the address of at least one server.', {
-    suggestions: ["createClient({ servers: 'http://127.0.0.1:7600' })"],
-  });
+  throw createUsageError('A client needs the address of at least one server.', [
+    "createClient({ servers: 'http://127.0.0.1:7600' })",
+  ]);
 }
 
 /** Whether `text` is a valid peer address: the base URL of an HTTP server. */
 export function isPeerUrl(text: string): boolean {
   if (text.length > MEMBER_URL_BYTES_MAX) return false;
-  const match = /^https?:\/\/[^/?#@\s]+\/?$/.exec(text);
-  return match !== null;
+  return /^https?:\/\/[^/?#@\s]+\/?$/.test(text);
 }
 
 /** Whether a URL has an address such as 0.0.0.0: a server can listen on it, but other hosts cannot connect to it. */
@@ -109,9 +105,9 @@ export function isWildcardUrl(url: string): boolean {
 
 export function throwIfWildcardUrl(url: string): void {
   if (!isWildcardUrl(url)) return;
-  throw new RaftError('usage', `Other nodes cannot reach a member at ${url}.`, {
-    suggestions: ['Use its name or address on the network: http://HOST:PORT'],
-  });
+  throw createUsageError(`Other nodes cannot reach a member at ${url}.`, [
+    'Use its name or address on the network: http://HOST:PORT',
+  ]);
 }
 
 export function isLoopbackUrl(url: string): boolean {

@@ -50,15 +50,12 @@ function diffByCommonSubsequence(before: readonly string[], after: readonly stri
       lines.push({ kind: 'same', text: beforeLine });
       i++;
       j++;
-    } else if (i < rows && getCommonLength(i + 1, j) >= getCommonLength(i, j + 1)) {
+    } else if (j === columns || (i < rows && getCommonLength(i + 1, j) >= getCommonLength(i, j + 1))) {
       lines.push({ kind: 'removed', text: beforeLine });
       i++;
-    } else if (j < columns) {
+    } else {
       lines.push({ kind: 'added', text: afterLine });
       j++;
-    } else {
-      lines.push({ kind: 'removed', text: beforeLine });
-      i++;
     }
   }
   return lines;
