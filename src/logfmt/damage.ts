@@ -87,10 +87,7 @@ export interface DamageEvidence {
   readonly isSearchAbandoned: boolean;
 }
 
-export interface DamageVerdict {
-  readonly kind: ProblemKind;
-  readonly detail: string;
-}
+export type DamageVerdict = Pick<Problem, 'kind' | 'detail'>;
 
 /** Classifies a damaged region. The checks follow the order of the table in docs/FORMAT.md. */
 export function classifyDamage(evidence: DamageEvidence): DamageVerdict {

@@ -2,8 +2,7 @@
 
 import { requirePresent } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
-import type { FrameHeader } from './frame.ts';
-import { decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';
+import { decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type FrameHeader } from './frame.ts';
 import type { FileWindow, ReadSteps } from './window.ts';
 
 /** The unverified fields of what should be a frame header. */

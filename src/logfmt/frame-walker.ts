@@ -53,7 +53,7 @@ export class FrameWalker {
   constructor(
     onFrame: FrameCallback | undefined,
     onOrderViolation: (violation: OrderViolation) => void,
-    batchChecker?: BatchCrcChecker | undefined,
+    batchChecker: BatchCrcChecker | undefined,
   ) {
     this.#onFrame = onFrame;
     this.#onOrderViolation = onOrderViolation;

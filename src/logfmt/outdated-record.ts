@@ -7,11 +7,8 @@ import type { PeerRecord } from './peers-record.ts';
 
 /** Encodes the `outdated` file, which records that the node `reporterId` detected data loss in this data directory. */
 export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uint8Array {
-  return encodeJsonFile({
-    incarnation,
-    by: reporterId,
-    checksum: computeJsonChecksum({ incarnation, by: reporterId }),
-  });
+  const content = { incarnation, by: reporterId };
+  return encodeJsonFile({ ...content, checksum: computeJsonChecksum(content) });
 }
 
 /**

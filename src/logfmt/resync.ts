@@ -37,9 +37,9 @@ export class WorkBudget {
   readonly #bytesMax: number;
   #failedChecksumBytes = 0;
 
-  constructor(window: FileWindow, bytesMax: number = 64 * BATCH_BYTES_MAX + 16 * window.fileBytes) {
+  constructor(window: FileWindow) {
     this.#window = window;
-    this.#bytesMax = bytesMax;
+    this.#bytesMax = 64 * BATCH_BYTES_MAX + 16 * window.fileBytes;
   }
 
   chargeFailedChecksum(bytes: number): void {

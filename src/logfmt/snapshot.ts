@@ -2,7 +2,7 @@
 // the rest of the block (4 bytes), block number (4), length (4), content. Block 0 is the `SnapshotInfo` as JSON, and
 // the others hold the state. An empty block ends the file, so that truncation is detected.
 
-import { areBytesEqual, concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../lib/bytes.ts';
+import { areBytesEqual, concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8, getUint32, setUint32 } from '../lib/bytes.ts';
 import { createOtherVersionError } from '../lib/errors.ts';
 import { isRecord, type JsonObject } from '../lib/json.ts';
 import { isWallTime } from '../lib/time.ts';
@@ -26,7 +26,7 @@ export function* encodeSnapshot(info: SnapshotInfo, state: Iterable<Uint8Array>)
   let blockNumber = 0;
   yield concatBytes([SNAPSHOT_MAGIC, encodeBlock(blockNumber++, encodeInfo(info))]);
   for (const content of splitIntoBlocks(state)) yield encodeBlock(blockNumber++, content);
-  yield encodeBlock(blockNumber, new Uint8Array(0));
+  yield encodeBlock(blockNumber, EMPTY_BYTES);
 }
 
 /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
@@ -86,26 +86,24 @@ function* splitIntoBlocks(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
 
 function encodeBlock(blockNumber: number, content: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(BLOCK_HEADER_BYTES + content.length);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(BLOCK_NUMBER_OFFSET, blockNumber, true);
-  view.setUint32(BLOCK_LENGTH_OFFSET, content.length, true);
+  setUint32(bytes, BLOCK_NUMBER_OFFSET, blockNumber);
+  setUint32(bytes, BLOCK_LENGTH_OFFSET, content.length);
   bytes.set(content, BLOCK_HEADER_BYTES);
-  view.setUint32(0, crc32(bytes, BLOCK_NUMBER_OFFSET), true);
+  setUint32(bytes, 0, crc32(bytes, BLOCK_NUMBER_OFFSET));
   return bytes;
 }
 
 function decodeBlockLength(header: Uint8Array): number | undefined {
   if (header.length < BLOCK_HEADER_BYTES) return undefined;
-  const length = new DataView(header.buffer, header.byteOffset).getUint32(BLOCK_LENGTH_OFFSET, true);
+  const length = getUint32(header, BLOCK_LENGTH_OFFSET);
   return length > BLOCK_BYTES_MAX ? undefined : length;
 }
 
 /** Returns the content of a block, or undefined if the block is damaged or has the wrong number. */
 function decodeBlock(blockNumber: number, block: Uint8Array): Uint8Array | undefined {
   if (block.length !== BLOCK_HEADER_BYTES + (decodeBlockLength(block) ?? -1)) return undefined;
-  const view = new DataView(block.buffer, block.byteOffset, block.length);
-  const isIntact = view.getUint32(0, true) === crc32(block, BLOCK_NUMBER_OFFSET);
-  return isIntact && view.getUint32(BLOCK_NUMBER_OFFSET, true) === blockNumber
+  const isIntact = getUint32(block, 0) === crc32(block, BLOCK_NUMBER_OFFSET);
+  return isIntact && getUint32(block, BLOCK_NUMBER_OFFSET) === blockNumber
     ? block.subarray(BLOCK_HEADER_BYTES)
     : undefined;
 }

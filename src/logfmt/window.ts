@@ -2,7 +2,7 @@
 // requests, so the same code runs on files and on memory.
 
 import { EMPTY_BYTES } from '../lib/bytes.ts';
-import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './frame.ts';
+import { FRAME_HEADER_BYTES } from './frame.ts';
 
 /** A request for a byte range. A response of fewer than `length` bytes means that the file ends there. */
 interface ReadRequest {
@@ -12,11 +12,6 @@ interface ReadRequest {
 
 /** A computation that yields read requests and returns a `T`. The caller passes each range's bytes to `next()`. */
 export type ReadSteps<T> = Generator<ReadRequest, T, Uint8Array>;
-
-/** Returns an upper bound for one read request: a frame (one log entry on disk), the next header and a chunk. */
-export function computeReadBytesMax(chunkBytes: number): number {
-  return FRAME_BYTES_MAX + FRAME_HEADER_BYTES + chunkBytes;
-}
 
 /** Buffers one chunk of a file for a scan. A frame that crosses the chunk's end is read again from its start. */
 export class FileWindow {

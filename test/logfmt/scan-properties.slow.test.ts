@@ -10,7 +10,6 @@ import {
   type RawFrame,
 } from '../../src/logfmt/frame.ts';
 import { scanLog } from '../../src/logfmt/scan.ts';
-import { computeReadBytesMax } from '../../src/logfmt/window.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
 import { scaled } from '../support/scale.ts';
@@ -272,4 +271,9 @@ describe('hostile bytes', () => {
 
 function entryOf({ index, term: entryTerm, command }: RawFrame): Entry {
   return { index: logIndex(Number(index)), term: term(Number(entryTerm)), command };
+}
+
+/** Returns an upper bound for one read request: a frame, the next header and a chunk. */
+function computeReadBytesMax(chunkBytes: number): number {
+  return FRAME_BYTES_MAX + FRAME_HEADER_BYTES + chunkBytes;
 }
