@@ -1,9 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { changeMembers } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
-import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
-import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -11,7 +8,6 @@ import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { systemClock } from '../../raft/clock.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
@@ -19,7 +15,8 @@ import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type LinearizabilityVerdict } from '../check/linearizability.ts';
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readKeysWithPrefix } from './client.ts';
-import { type ChaosActions, chooseFault } from './faults.ts';
+import { applyMembershipPlan, type ChaosActions, chooseFault } from './faults.ts';
+import { waitForUnanimousLeader } from './healthy-cluster.ts';
 import type { MachineWorkload } from './machine-workload.ts';
 
 export interface ChaosOptions {
@@ -131,10 +128,7 @@ export class ChaosRun {
     ]);
     // If a client throws, stop the faults and repair the cluster before the error is rethrown below.
     clientsDone.catch(() => stopFaults.abort());
-    const faultError = await this.#injectFaults(stopFaults.signal).then(
-      () => undefined,
-      (error: unknown) => toRaftError(error),
-    );
+    const faultError = await this.#injectFaults(stopFaults.signal).then(() => undefined, toRaftError);
     clearTimeout(timer);
     const recoveryError = await this.#recover(originalMembers);
     stopClients.abort();
@@ -197,18 +191,12 @@ export class ChaosRun {
   async #recover(originalMembers: Membership): Promise<RaftError | undefined> {
     const { cluster, actions, log } = this.#options;
     log('no more faults');
-    const request = {
-      targetCluster: toTargetCluster(cluster),
-      // Restore the original members: a fault may have left a voter demoted to a learner.
-      plan: async () => originalMembers,
-      dependsOnCurrentMembers: true,
-      isForced: false,
-    };
     const repairs = [
       () => actions.setNetwork(NO_LINK_FAULTS),
       () => actions.resume(cluster.nodes),
       () => actions.start(cluster.nodes),
-      () => changeMembers({ ...request, timeoutMs: RECOVERY_MS_MAX }, (_client, _view, change) => change()),
+      // Restore the original members: a fault may have left a voter demoted to a learner.
+      () => applyMembershipPlan(cluster, async () => originalMembers, RECOVERY_MS_MAX),
     ];
     const errors: RaftError[] = [];
     for (const repair of repairs) {
@@ -216,12 +204,7 @@ export class ChaosRun {
       await repair().catch((error: unknown) => errors.push(toRaftError(error)));
     }
     if (errors.length > 0) return errors[0];
-    const urls = cluster.nodes.map(({ url }) => url);
-    const leader = await pollUntil(
-      async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)),
-      RECOVERY_MS_MAX,
-    );
-    if (leader !== undefined) return undefined;
+    if (await waitForUnanimousLeader(cluster, RECOVERY_MS_MAX)) return undefined;
     const seconds = RECOVERY_MS_MAX / 1_000;
     return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not follow one leader.`);
   }
@@ -251,7 +234,7 @@ export class ChaosRun {
       },
       linearizable: verdict.type === 'undecided' ? null : verdict.type === 'linearizable',
       longestGap: this.#longestGap,
-      locks: this.#lockWorkload.report,
+      locks: this.#lockWorkload.counts,
       violation,
       keptKeys: areKeysDeleted ? null : this.#prefix,
     };
@@ -271,7 +254,7 @@ export class ChaosRun {
       },
       linearizable: verdict === undefined ? null : verdict.isLinearizable,
       longestGap: this.#longestGap,
-      locks: this.#lockWorkload.report,
+      locks: this.#lockWorkload.counts,
       violation: detail === undefined ? null : { kind: verdict ? 'safety' : 'liveness', detail, operations: [] },
       keptKeys: null,
       commands: machine.sampler.counts,

@@ -1,6 +1,7 @@
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { listKvItems } from '../../client/kv-list.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -37,12 +38,9 @@ export class ChaosClient {
   #valueCount = 0;
 
   constructor(options: ChaosClientOptions) {
+    const { servers, credentials } = options;
     this.#options = options;
-    this.#client = createClient({
-      servers: options.servers,
-      credentials: options.credentials,
-      timeoutMs: REQUEST_TIMEOUT_MS,
-    });
+    this.#client = createClient({ servers, credentials, timeoutMs: REQUEST_TIMEOUT_MS });
   }
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
@@ -109,7 +107,7 @@ function parseStoreResponse(bytes: Uint8Array): {
   readonly value: string;
   readonly swapped: boolean;
 } {
-  return JSON.parse(Buffer.from(bytes).toString());
+  return JSON.parse(decodeUtf8(bytes));
 }
 
 export async function readKeysWithPrefix(client: RaftClient, prefix: string): Promise<ReadonlyMap<string, string>> {

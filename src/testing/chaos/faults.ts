@@ -128,8 +128,12 @@ async function chooseTargets({ cluster, prng, faultCount }: FaultContext): Promi
 async function setSuffrage(cluster: Cluster, node: ClusterNode, suffrage: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
   const plan: MembershipPlanner = async (_view, leader) => planSetMember(getStableMembership(leader), member, suffrage);
+  await applyMembershipPlan(cluster, plan, MEMBERSHIP_CHANGE_TIMEOUT_MS);
+}
+
+export async function applyMembershipPlan(cluster: Cluster, plan: MembershipPlanner, timeoutMs: number): Promise<void> {
   const request = { targetCluster: toTargetCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
-  await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
+  await changeMembers({ ...request, timeoutMs }, (_client, _view, change) => change());
 }
 
 /** Failures are expected under faults: the cluster may reject a request, or have no leader. */

@@ -30,14 +30,8 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
       suggestions: ['raft cluster add -n 2'],
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
-  const findAgreedLeader = async () =>
-    findUnanimousLeader(
-      await fetchNodeStatuses(
-        nodes.map(({ url }) => url),
-        cluster,
-      ),
-    );
-  if ((await pollUntil(findAgreedLeader, TIMEOUT_MS)) !== undefined) return { ...cluster, nodes };
+  const memberCluster = { ...cluster, nodes };
+  if (await waitForUnanimousLeader(memberCluster, TIMEOUT_MS)) return memberCluster;
   throw new RaftError('configuration', 'Chaos begins with a healthy cluster, and this one has a problem.', {
     suggestions: [
       'raft status   # shows it',
@@ -45,4 +39,11 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
       'Repair the network: raft cluster heal',
     ],
   });
+}
+
+/** Resolves with whether all nodes follow one leader within `timeoutMs`. */
+export async function waitForUnanimousLeader(cluster: Cluster, timeoutMs: number): Promise<boolean> {
+  const urls = cluster.nodes.map(({ url }) => url);
+  const leader = await pollUntil(async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)), timeoutMs);
+  return leader !== undefined;
 }

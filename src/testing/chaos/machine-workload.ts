@@ -51,23 +51,19 @@ export class MachineWorkload {
 
   async runClient(options: ChaosClientOptions, signal: AbortSignal): Promise<void> {
     const { servers, credentials, clientNumber } = options;
-    const client = createClient({ servers, credentials, timeoutMs: REQUEST_TIMEOUT_MS });
-    try {
-      while (!signal.aborted) {
-        const command = this.sampler.draw(Math.random);
-        const call = { client: clientNumber, command: decodeUtf8(command), after: this.#highestAcknowledgedIndex };
-        const result = await client.command(command).catch(toRaftError);
-        if (!(result instanceof RaftError)) {
-          this.sent.push({ ...call, result: { index: result.index, response: decodeUtf8(result.response) } });
-          this.#highestAcknowledgedIndex = Math.max(this.#highestAcknowledgedIndex, result.index);
-          this.sampler.countResponse(command, result.response);
-          // Every command counts as a write in the statistics.
-          options.onResponse('put');
-        } else if (!NOT_APPLIED_CODES.has(result.code)) this.sent.push({ ...call, result: null });
-        await sleep(Math.random() * PAUSE_MS_MAX, signal);
-      }
-    } finally {
-      client.close();
+    using client = createClient({ servers, credentials, timeoutMs: REQUEST_TIMEOUT_MS });
+    while (!signal.aborted) {
+      const command = this.sampler.draw(Math.random);
+      const call = { client: clientNumber, command: decodeUtf8(command), after: this.#highestAcknowledgedIndex };
+      const result = await client.command(command).catch(toRaftError);
+      if (!(result instanceof RaftError)) {
+        this.sent.push({ ...call, result: { index: result.index, response: decodeUtf8(result.response) } });
+        this.#highestAcknowledgedIndex = Math.max(this.#highestAcknowledgedIndex, result.index);
+        this.sampler.countResponse(command, result.response);
+        // Every command counts as a write in the statistics.
+        options.onResponse('put');
+      } else if (!NOT_APPLIED_CODES.has(result.code)) this.sent.push({ ...call, result: null });
+      await sleep(Math.random() * PAUSE_MS_MAX, signal);
     }
   }
 

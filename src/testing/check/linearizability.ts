@@ -64,10 +64,12 @@ function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] 
   return [...answered, ...findUsefulWrites(answered.map(getRequiredValue), unanswered)];
 }
 
-/** One step of the search, with the value needed to undo it on backtracking. */
+/** One step of the search, with what is needed to backtrack from it. */
 interface Choice {
   readonly operationIndex: number;
   readonly previousValue: string | null;
+  /** The other candidates for this step. */
+  readonly untried: readonly number[];
 }
 
 /**
@@ -93,13 +95,11 @@ class OrderSearch {
   run(): 'linearizable' | 'violated' | 'undecided' {
     const choices: Choice[] = [];
     let candidates = this.#listCandidates();
-    const untriedByDepth: (readonly number[])[] = [];
     for (let steps = 0; steps < STEPS_PER_KEY_MAX; steps++) {
       if (this.#unplacedAnsweredCount === 0) return 'linearizable';
-      const [operationIndex, ...others] = candidates;
+      const [operationIndex, ...untried] = candidates;
       if (operationIndex !== undefined) {
-        choices.push({ operationIndex, previousValue: this.#currentValue });
-        untriedByDepth.push(others);
+        choices.push({ operationIndex, previousValue: this.#currentValue, untried });
         this.#placeOperation(operationIndex);
         candidates = this.#markStateVisited() ? this.#listCandidates() : [];
         continue;
@@ -107,7 +107,7 @@ class OrderSearch {
       const lastChoice = choices.pop();
       if (lastChoice === undefined) return 'violated';
       this.#undo(lastChoice);
-      candidates = untriedByDepth.pop() ?? [];
+      candidates = lastChoice.untried;
     }
     return 'undecided';
   }
@@ -135,12 +135,8 @@ class OrderSearch {
     }
     // Try a write without a response only if it can produce a value that a waiting operation needs.
     if (neededValues.length === 0 || unansweredIndexes.length === 0) return applicableIndexes;
-    const usefulWrites = new Set(
-      findUsefulWrites(
-        neededValues,
-        unansweredIndexes.flatMap((i) => this.#operations[i] ?? []),
-      ),
-    );
+    const unanswered = unansweredIndexes.flatMap((i) => this.#operations[i] ?? []);
+    const usefulWrites = new Set(findUsefulWrites(neededValues, unanswered));
     const isUsefulAndApplicable = (operation: Operation | undefined): boolean =>
       operation !== undefined && usefulWrites.has(operation) && this.#canApply(operation);
     return [...applicableIndexes, ...unansweredIndexes.filter((i) => isUsefulAndApplicable(this.#operations[i]))];

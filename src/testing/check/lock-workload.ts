@@ -26,16 +26,7 @@ export interface LockWorkloadOptions {
   connect(): LockClient;
 }
 
-export interface LockReport {
-  /** How often a client acquired the lock. */
-  readonly taken: number;
-  /** How often a holder crashed without releasing the lock. */
-  readonly abandoned: number;
-  /** The number of transactions that were applied. */
-  readonly transactions: number;
-  /** How often the cluster rejected a transaction that deliberately used a former holder's fencing token. */
-  readonly fenced: number;
-}
+export type LockReport = Readonly<LockWorkload['counts']>;
 
 /** Clients switch to a new pair of keys this often, because a long history of one key is slow to check. */
 const KEY_ROTATION_MS = 3_000;
@@ -51,7 +42,16 @@ const LONG_HOLD_PROBABILITY = 0.05;
  */
 export class LockWorkload {
   readonly #options: LockWorkloadOptions;
-  readonly #counts = { taken: 0, abandoned: 0, transactions: 0, fenced: 0 };
+  readonly counts = {
+    /** How often a client acquired the lock. */
+    taken: 0,
+    /** How often a holder crashed without releasing the lock. */
+    abandoned: 0,
+    /** The number of transactions that were applied. */
+    transactions: 0,
+    /** How often the cluster rejected a transaction that deliberately used a former holder's fencing token. */
+    fenced: 0,
+  };
   #lastAcquiredLock: Lock | undefined;
   #valueCount = 0;
   /** A description of the first violated guarantee, if any. */
@@ -59,10 +59,6 @@ export class LockWorkload {
 
   constructor(options: LockWorkloadOptions) {
     this.#options = options;
-  }
-
-  get report(): LockReport {
-    return this.#counts;
   }
 
   async run(stopSignal: AbortSignal): Promise<void> {
@@ -96,7 +92,7 @@ export class LockWorkload {
     const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${clientNumber}` });
     const previousLock = this.#lastAcquiredLock;
     this.#lastAcquiredLock = lock;
-    this.#counts.taken++;
+    this.counts.taken++;
     if (previousLock !== undefined)
       await this.#checkFormerHolder(client, previousLock, lock).catch(requireExpectedError);
     await this.#updateKeyPair(client, clientNumber, [{ lock: lock.name, token: lock.token }]).catch(
@@ -104,7 +100,7 @@ export class LockWorkload {
     );
     await this.#sleepUpTo(nextChance(prng, LONG_HOLD_PROBABILITY) ? 2 * ttlMs : 50);
     if (nextChance(prng, ABANDON_PROBABILITY) && !signal.aborted) {
-      this.#counts.abandoned++;
+      this.counts.abandoned++;
       return 'died';
     }
     await lock.release();
@@ -122,7 +118,7 @@ export class LockWorkload {
       changes: [],
     });
     if (applied) this.violation ??= `The token ${previousLock.token} was accepted after ${token} was given out.`;
-    else this.#counts.fenced++;
+    else this.counts.fenced++;
   }
 
   /** Reads both keys of the current pair, then sets both to one new value, if neither has changed. */
@@ -151,7 +147,7 @@ export class LockWorkload {
         changes,
       });
       recordOutcome({ type: applied ? 'done' : 'refused' });
-      if (applied) this.#counts.transactions++;
+      if (applied) this.counts.transactions++;
     } catch (error) {
       if (['outcome-unknown', 'session-expired'].includes(requireExpectedError(error).code))
         recordOutcome({ type: 'unknown' });
