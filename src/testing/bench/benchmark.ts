@@ -74,10 +74,7 @@ const ROUND_TRIP_SAMPLES = 500;
  * Sends requests for `durationMs` and measures their latency. Stops early if the node closes all connections. Throws
  * `unreachable` if no request succeeds, and `not-permitted` if the client lacks permission.
  */
-export async function runBenchmark(
-  options: BenchmarkOptions,
-  onSuccess: () => void = () => {},
-): Promise<BenchmarkResult> {
+export async function runBenchmark(options: BenchmarkOptions, onSuccess?: () => void): Promise<BenchmarkResult> {
   const { url, credentials, connections, durationMs, ratePerSecond } = options;
   const latencies = createHistogram();
   const counts = { writes: 0, reads: 0 };
@@ -97,7 +94,7 @@ export async function runBenchmark(
       if (performance.now() >= endsAtMs) return;
       const isRead = isReadRequest(sequence, options.readShare);
       const path = isRead ? PATHS.query : PATHS.command;
-      const status = await connection.request('POST', path, buildRequestBody(sequence, isRead, options));
+      const status = await connection.post(path, buildRequestBody(sequence, isRead, options));
       const tookMs = performance.now() - scheduledAtMs;
       const permissionError = status === getHttpStatus('not-permitted') ? connection.lastError : undefined;
       if (permissionError !== undefined) throw permissionError;
@@ -105,7 +102,7 @@ export async function runBenchmark(
       if (status === 0) return;
       if (status !== 200) continue;
       counts[isRead ? 'reads' : 'writes']++;
-      onSuccess();
+      onSuccess?.();
       latencies.record(Math.max(1, Math.round(tookMs * MICROSECONDS_PER_MS)));
       const bucket = buckets.find(({ upToMs }) => tookMs <= upToMs) ?? buckets.at(-1);
       if (bucket !== undefined) bucket.count++;
@@ -162,7 +159,7 @@ async function measureRoundTripMs(url: string, credentials: Credentials | undefi
   const samplesMs: number[] = [];
   for (let i = 0; i < ROUND_TRIP_SAMPLES; i++) {
     const startMs = performance.now();
-    await connection.request('POST', `${PATHS.query}?consistency=stale`, '{"op":"get","key":"bench/0"}');
+    await connection.post(`${PATHS.query}?consistency=stale`, '{"op":"get","key":"bench/0"}');
     samplesMs.push(performance.now() - startMs);
   }
   connection.close();
@@ -232,7 +229,7 @@ class LoadConnection {
   }
 
   /** Sends a request and resolves with the HTTP status, or with 0 if the connection has closed. */
-  request(method: 'GET' | 'POST', path: string, body = ''): Promise<number> {
+  post(path: string, body: string): Promise<number> {
     return new Promise((resolve) => {
       if (this.#socket.destroyed) {
         resolve(0);
@@ -241,7 +238,7 @@ class LoadConnection {
       this.#resolvePending = resolve;
       this.#responseText = '';
       this.#socket.write(
-        `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+        `POST ${path} HTTP/1.1\r\nHost: ${this.#host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
         'latin1',
       );
     });
