@@ -3,8 +3,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { SimulationReport, Violation } from '../../testing/sim/report.ts';
-import type { SimulationOptions } from '../../testing/sim/simulation.ts';
+import type { SimulationOptions, SimulationReport, Violation } from '../../testing/sim/simulation.ts';
 
 /** The simulation options that all seeds share. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {

@@ -1,28 +1,26 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { decodeUtf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
-import { nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Clock, Hello, LocalIdentity, OpenedStore } from '../../raft/ports.ts';
 import { Server } from '../../raft/server.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { openStorage } from '../../raft/storage/open-storage.ts';
 import type { LogLimits } from '../../raft/storage/segmented-log.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { isDataLoss } from '../../raft/transport/admission.ts';
 import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
 import type { Wire, WireMessage, WireReply } from '../../raft/transport/wire.ts';
 import { createSimForwarder } from './clients/forward.ts';
-import { type AppliedCommand, formatIncarnation, getNodeStatus, type SimNode } from './node.ts';
+import { type AppliedCommand, formatIncarnation, getNodeStatus, SimNode } from './node.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
+import type { DiskFiles } from './world/data-directories.ts';
 import { FakeDisk } from './world/disk.ts';
 import { SimStreams } from './world/streams.ts';
 
@@ -87,7 +85,8 @@ export class SimCluster {
   readonly #options: SimClusterOptions;
   readonly #prng: Prng;
   readonly #streams: SimStreams;
-  readonly #uplinks = new Uplinks();
+  /** Models limited bandwidth: each node transmits its packets one at a time. By sender address. */
+  readonly #uplinkBusyUntilMs = new Map<string, number>();
   /** The nodes that `startCopy` created, by address. */
   readonly #copies = new Map<string, SimNode>();
 
@@ -100,32 +99,11 @@ export class SimCluster {
       (...packet) => this.#sendPacket(...packet),
       (address) => this.#findNode(address)?.refusesConnections === true,
     );
-    this.nodes = Array.from({ length: options.size }, (_, i): SimNode => {
-      const node: SimNode = {
-        id: nodeId(String(i + 1)),
-        release: LEVEL_MAX,
-        highestReleaseStarted: 0,
-        disk: this.#createDisk(() => node),
-        address: `http://sim-${i + 1}`,
-        hasMoved: false,
-        diskWipeCount: 0,
-        dataLosses: 0,
-        hasLostData: false,
-        witnesses: undefined,
-        hasOldDataLossRules: false,
-        refusesConnections: false,
-        timing: DEFAULT_TIMING,
-        isInitialMember: i < (options.initialSize ?? options.size),
-        generation: 0,
-        isDiskHung: false,
-        diskMsMax: undefined,
-        pausedWork: undefined,
-        wallOffsetMs: 0,
-        server: undefined,
-        failure: undefined,
-      };
-      return node;
-    });
+    const { size, initialSize = size } = options;
+    this.nodes = Array.from(
+      { length: size },
+      (_, i) => new SimNode(i + 1, i < initialSize, (node) => this.#createDisk(node)),
+    );
     const initial = this.nodes.filter(({ isInitialMember }) => isInitialMember);
     this.initialMembers = initial.map(({ id, address }) => ({ id, url: address }));
   }
@@ -184,7 +162,7 @@ export class SimCluster {
   }
 
   /** Stops a node and replaces its disk with one that contains `files`: an older copy of its data, or nothing. */
-  replaceDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): void {
+  replaceDisk(node: SimNode, files: DiskFiles = new Map()): void {
     this.powerLoss(node);
     if (files.size === 0) node.diskWipeCount++;
     node.dataLosses++;
@@ -194,14 +172,14 @@ export class SimCluster {
   }
 
   /** Replaces the files of a stopped node, without recording a data loss: the node must detect the damage. */
-  replaceDiskFiles(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
-    node.disk = this.#createDisk(() => node, files);
+  replaceDiskFiles(node: SimNode, files: DiskFiles): void {
+    node.disk = this.#createDisk(node, files);
   }
 
   /** Starts a second process from a copy of a node's data, at another address. The copy is not added to `nodes`. */
   startCopy(node: SimNode, address: string): SimNode {
-    const disk = this.#createDisk(() => copy, node.disk.copyFiles());
-    const copy: SimNode = { ...node, address, disk, generation: COPY_FIRST_GENERATION, server: undefined };
+    const copy: SimNode = { ...node, address, generation: COPY_FIRST_GENERATION, server: undefined };
+    this.replaceDiskFiles(copy, node.disk.copyFiles());
     this.#copies.set(address, copy);
     this.start(copy);
     return copy;
@@ -327,10 +305,12 @@ export class SimCluster {
     const [sender, receiver] = [this.#findNode(from), this.#findNode(to)];
     // A node that is down accepts no connections, so packets to it use no bandwidth.
     const transmitMs = receiver?.server === undefined ? 0 : bytes / bytesPerMs;
-    const uplinkDelayMs = this.#uplinks.enqueue(from, transmitMs, this.clock.nowMs());
+    const nowMs = this.clock.nowMs();
+    const transmittedAtMs = Math.max(nowMs, this.#uplinkBusyUntilMs.get(from) ?? 0) + transmitMs;
+    this.#uplinkBusyUntilMs.set(from, transmittedAtMs);
     if (sender !== undefined && receiver !== undefined && this.isLinkBlocked(sender, receiver)) return;
     const [senderGeneration, receiverGeneration] = [sender?.generation, receiver?.generation];
-    const delayMs = uplinkDelayMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
+    const delayMs = transmittedAtMs - nowMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
     let hasArrived = false;
     const deliver = () => {
       // A restart of either node breaks the connection.
@@ -352,8 +332,8 @@ export class SimCluster {
     return this.nodes.find((node) => node.address === address) ?? this.#copies.get(address ?? '');
   }
 
-  #createDisk(getNode: () => SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): FakeDisk {
-    return new FakeDisk({ seed: nextUint32(this.#prng), complete: () => this.#waitForDisk(getNode()), files });
+  #createDisk(node: SimNode, files: DiskFiles = new Map()): FakeDisk {
+    return new FakeDisk({ seed: nextUint32(this.#prng), complete: () => this.#waitForDisk(node), files });
   }
 
   #waitForDisk(node: SimNode): Promise<void> | undefined {
@@ -410,15 +390,10 @@ export class SimCluster {
 }
 
 /** Returns the path of a file whose content differs between `before` and `after`. A missing file counts as empty. */
-function findChangedFile(
-  before: ReadonlyMap<string, Uint8Array> | undefined,
-  after: ReadonlyMap<string, Uint8Array>,
-): string | undefined {
+function findChangedFile(before: DiskFiles | undefined, after: DiskFiles): string | undefined {
   if (before === undefined) return undefined;
-  const emptyFile = new Uint8Array(0);
-  return [...new Set([...before.keys(), ...after.keys()])].find(
-    (path) => Buffer.compare(before.get(path) ?? emptyFile, after.get(path) ?? emptyFile) !== 0,
-  );
+  const paths = [...before.keys(), ...after.keys()];
+  return paths.find((path) => !areBytesEqual(before.get(path) ?? EMPTY_BYTES, after.get(path) ?? EMPTY_BYTES));
 }
 
 function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
@@ -474,18 +449,5 @@ class HelloFilter {
     const hello = this.#strippedHellos.get(message.hello) ?? strippedHello;
     this.#strippedHellos.set(message.hello, hello);
     return { ...message, hello };
-  }
-}
-
-/** Models limited bandwidth: each node transmits its packets one at a time. */
-class Uplinks {
-  /** By sender address. */
-  readonly #busyUntilMs = new Map<string, number>();
-
-  /** Queues a packet that takes `transmitMs` to transmit. Returns the delay until it has left the sender. */
-  enqueue(from: string, transmitMs: number, nowMs: number): number {
-    const doneAtMs = Math.max(nowMs, this.#busyUntilMs.get(from) ?? 0) + transmitMs;
-    this.#busyUntilMs.set(from, doneAtMs);
-    return doneAtMs - nowMs;
   }
 }

@@ -1,7 +1,8 @@
 import type { RaftError } from '../../lib/errors.ts';
-import type { LogIndex, NodeId } from '../../raft/model/brands.ts';
+import { type LogIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Server } from '../../raft/server.ts';
-import type { Timing } from '../../raft/timing.ts';
+import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import type { FakeDisk } from './world/disk.ts';
 
 /** A command that one node applied. */
@@ -23,44 +24,51 @@ export interface AppliedCommand {
 }
 
 /** One node of a simulated cluster: its disk, its current process, and the faults that affect it. */
-export interface SimNode {
+export class SimNode {
   readonly id: NodeId;
   /** The program version that the node runs at its next start, as the highest feature level of that version. */
-  release: number;
+  release: number = LEVEL_MAX;
   /** The newest `release` that has ever run on this node. */
-  highestReleaseStarted: number;
+  highestReleaseStarted = 0;
   disk: FakeDisk;
   address: string;
   /** Whether the node is started with `address` as an override of its address in the cluster configuration. */
-  hasMoved: boolean;
+  hasMoved = false;
   /** How often the node was given an empty disk. */
-  diskWipeCount: number;
+  diskWipeCount = 0;
   /** How often the node's disk was replaced by an empty one or by an old copy. */
-  dataLosses: number;
+  dataLosses = 0;
   /** Whether the node's disk is an old copy, or an empty replacement for an initial member's disk. */
-  hasLostData: boolean;
+  hasLostData = false;
   /** If the node's disk is an old copy, the peers that saw its later data and can thus detect the rollback. */
   witnesses: readonly SimNode[] | undefined;
   /** Whether the node handles data loss as release 0.2.0 does. Takes effect at its next start. */
-  hasOldDataLossRules: boolean;
+  hasOldDataLossRules = false;
   /** Whether incoming connections are refused. Outgoing connections still work. */
-  refusesConnections: boolean;
-  timing: Timing;
+  refusesConnections = false;
+  timing = DEFAULT_TIMING;
   /** Whether the node is an initial member. Otherwise it waits to be added. */
   isInitialMember: boolean;
   /** Identifies the node's process. Increases at each start and crash. Events of earlier processes are dropped. */
-  generation: number;
+  generation = 0;
   /** If true, new disk operations never complete. */
-  isDiskHung: boolean;
+  isDiskHung = false;
   /** Overrides `SimClusterOptions.diskMsMax` for this node. */
   diskMsMax: number | undefined;
   /** The callbacks queued while the process is paused; undefined if it is not paused. */
   pausedWork: (() => void)[] | undefined;
   /** The offset of the node's wall clock from simulated time. */
-  wallOffsetMs: number;
+  wallOffsetMs = 0;
   server: Server | undefined;
   /** The error with which the node failed to start or stopped by itself. */
   failure: RaftError | undefined;
+
+  constructor(number: number, isInitialMember: boolean, createDisk: (node: SimNode) => FakeDisk) {
+    this.id = nodeId(String(number));
+    this.address = `http://sim-${number}`;
+    this.isInitialMember = isInitialMember;
+    this.disk = createDisk(this);
+  }
 }
 
 export function getNodeStatus(node: SimNode): ReturnType<Server['status']> | undefined {

@@ -1,5 +1,4 @@
-import type { SimulationReport } from './report.ts';
-import { type SimulationOptions, simulate } from './simulation.ts';
+import { type SimulationOptions, type SimulationReport, simulate } from './simulation.ts';
 
 /** The maximum number of simulations that one search runs. */
 const RUNS_MAX = 60;
@@ -8,7 +7,6 @@ const RUNS_MAX = 60;
 export async function shrinkFaults(
   options: SimulationOptions,
   failedReport: SimulationReport,
-  onRun: (runs: number, faults: number) => void = () => {},
 ): Promise<SimulationReport> {
   let smallestReport = failedReport;
   let faultNumbers = options.faults ?? failedReport.plan.map(({ number }) => number);
@@ -17,7 +15,7 @@ export async function shrinkFaults(
     let hasShrunk = false;
     for (let start = 0; start < faultNumbers.length && runCount < RUNS_MAX; ) {
       const remainingFaults = faultNumbers.filter((_, i) => i < start || i >= start + chunkSize);
-      onRun(++runCount, faultNumbers.length);
+      runCount++;
       const report = await simulate({ ...options, faults: remainingFaults });
       if (report.violation?.property === failedReport.violation?.property) {
         smallestReport = report;

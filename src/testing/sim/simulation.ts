@@ -3,12 +3,13 @@
 
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { WATCH_IDLE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { WatchNews } from '../../raft/service.ts';
+import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
@@ -34,7 +35,6 @@ import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
 import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faults/releases.ts';
 import type { SimNode } from './node.ts';
-import type { SimulationReport, Violation } from './report.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
 import { captureState, createUserMachine, generateUserCommand, type UserMachineModule } from './user-machine.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from './world/client-requests.ts';
@@ -53,6 +53,33 @@ export interface SimulationOptions {
   readonly hasDisaster?: true;
   /** Observes the cluster every `SIM_POLL_INTERVAL_MS`. It must not modify anything. */
   readonly watch?: (view: SimView) => void;
+}
+
+export interface Violation {
+  /** `safety`: the cluster did something wrong. `liveness`: the cluster did not recover or make progress. */
+  readonly kind: 'safety' | 'liveness';
+  readonly property: string;
+  readonly detail: string;
+}
+
+export interface SimulationReport {
+  readonly seed: number;
+  readonly violation: Violation | undefined;
+  /** Whether the clients' history is linearizable. Null if the check was inconclusive or could not run. */
+  readonly linearizable: boolean | null;
+  /** The number of client requests that got a response. */
+  readonly answered: number;
+  /** How often each command succeeded, threw or was refused. Set only for a machine from `defineMachine`. */
+  readonly commands?: CommandCounts | undefined;
+  /** Whether possible data loss left no node eligible to lead until `raft recover` runs. This is not a violation. */
+  readonly needsRecovery: boolean;
+  /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */
+  readonly disaster: DisasterOutcome | null;
+  readonly plan: readonly PlannedFault[];
+  /** The events of the run, one per line, with simulated timestamps. */
+  readonly transcript: readonly string[];
+  /** A hash of the transcript and all applied commands. The same options always give the same hash. */
+  readonly hash: string;
 }
 
 export interface SimView {
@@ -90,17 +117,14 @@ interface SimWatcherOptions {
 
 /** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
-  return new Simulation({ ...options, machine: await options.loadMachine?.() }).run();
-}
-
-interface RunOptions extends SimulationOptions {
-  readonly machine: UserMachineModule | undefined;
+  return new Simulation(options, await options.loadMachine?.()).run();
 }
 
 class Simulation implements LivenessContext {
   readonly cluster: SimCluster;
   readonly operator: SimOperator;
-  readonly #options: RunOptions;
+  readonly #options: SimulationOptions;
+  readonly #machine: UserMachineModule | undefined;
   readonly #config: SimRunConfig;
   readonly #injector: FaultInjector;
   readonly #momentDetector = new MomentDetector();
@@ -117,10 +141,11 @@ class Simulation implements LivenessContext {
   #needsManualRecovery = false;
   #disaster: Disaster | undefined;
 
-  constructor(options: RunOptions) {
-    const { seed, machine } = options;
+  constructor(options: SimulationOptions, machine: UserMachineModule | undefined) {
+    const { seed } = options;
     const config = generateRunConfig(seed, options.nodes);
     this.#options = options;
+    this.#machine = machine;
     this.#config = config;
     this.#checks = new SafetyChecks(this.#failSafety, /* isKvStore */ machine === undefined);
     const cluster: SimCluster = new SimCluster({
@@ -192,17 +217,8 @@ class Simulation implements LivenessContext {
     const plan = this.#start();
     const stopClients = new AbortController();
     const { storeModel } = this.#checks;
-    const watchers =
-      storeModel === undefined
-        ? []
-        : [
-            new SimWatcher({
-              cluster: this.cluster,
-              model: storeModel,
-              prng: this.#derivePrng('watch'),
-              fail: this.#failSafety,
-            }),
-          ];
+    const watcherOptions = { cluster: this.cluster, prng: this.#derivePrng('watch'), fail: this.#failSafety };
+    const watchers = storeModel === undefined ? [] : [new SimWatcher({ ...watcherOptions, model: storeModel })];
     const haveClientsFinished = this.#trackCompletion(
       Promise.all([...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal))),
     );
@@ -236,7 +252,7 @@ class Simulation implements LivenessContext {
       violation: this.#violation,
       linearizable,
       answered: sum(this.#clients.map(({ responseCount }) => responseCount)),
-      commands: this.#options.machine?.sampler?.counts,
+      commands: this.#machine?.sampler?.counts,
       needsRecovery: this.#needsManualRecovery,
       disaster,
       plan,
@@ -247,12 +263,12 @@ class Simulation implements LivenessContext {
 
   /** Schedules the faults and starts the initial members. Returns the fault plan. */
   #start(): readonly PlannedFault[] {
-    const { seed, durationMs, faults, machine } = this.#options;
-    const hasUpgrades = this.#config.hasUpgrades && machine === undefined;
+    const { seed, durationMs, faults } = this.#options;
+    const hasUpgrades = this.#config.hasUpgrades && this.#machine === undefined;
     const plan = planFaults(seed, durationMs, hasUpgrades);
     const unknownFault = faults?.find((number) => number > plan.length);
     if (unknownFault !== undefined)
-      throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknownFault}.`);
+      throw createUsageError(`Seed ${seed} has ${plan.length} faults, and no fault ${unknownFault}.`);
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
         this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
@@ -304,7 +320,7 @@ class Simulation implements LivenessContext {
    * `sampler`): nodes hash its state in several steps, and the hash is wrong if they apply a command in between.
    */
   #checkReportedDifferences(): void {
-    if (this.#options.machine?.sampler === undefined) return;
+    if (this.#machine?.sampler === undefined) return;
     for (const { id, server } of this.cluster.nodes) {
       const [difference] = server?.isRunning === true ? server.stats().differences : [];
       if (difference !== undefined)
@@ -321,8 +337,7 @@ class Simulation implements LivenessContext {
   }
 
   async #checkDisaster(): Promise<DisasterOutcome | null> {
-    if (this.#disaster === undefined || this.#violation !== undefined || this.#options.machine !== undefined)
-      return null;
+    if (this.#disaster === undefined || this.#violation !== undefined || this.#machine !== undefined) return null;
     return await checkDisasterRecovery(this.#disaster, {
       config: this.#config,
       log: (text) => this.#log(`disaster: ${text}`),
@@ -364,7 +379,7 @@ class Simulation implements LivenessContext {
     this.#phase = 'recovery';
     this.#log('no more faults');
     this.#injector.heal();
-    if (this.#options.machine !== undefined)
+    if (this.#machine !== undefined)
       this.#injector.restart(requirePresent(this.operator.activeNodes[0], 'a member'), 'kill');
     const isRecovered = () => isFullyRecovered(this, lastApplied + 1);
     if (this.#config.cluster.coreLimits?.appendEntriesMax !== undefined) {

@@ -236,7 +236,8 @@ describe('a fault', () => {
   });
 
   it('of space comes when all files together would be longer than there is room', async () => {
-    const disk = new FakeDisk({ seed: 1, spaceBytesMax: 1000 });
+    const disk = new FakeDisk({ seed: 1 });
+    disk.limitSpace(1000);
     const one = await create(disk.mount(), 'one');
     const two = await create(disk.mount(), 'two');
     await one.pwrite(0, new Uint8Array(600));

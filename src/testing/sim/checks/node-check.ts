@@ -96,23 +96,17 @@ export class NodeCheck implements Tap {
     else if (message.type === 'requestVote') this.#checkVote(message, this.#requiredDurable.lastPosition);
   }
 
-  onRequestReceived(request: Request): (response: Response) => void {
+  onRequestReceived(request: Request): ((response: Response) => void) | undefined {
     if ('leaderId' in request) this.leaderRequestCount++;
-    const lastPositionAtRequest = request.type === 'requestVote' ? this.#requiredDurable.lastPosition : undefined;
+    if (request.type === 'requestVote') {
+      const { lastPosition } = this.#requiredDurable;
+      return (response) => {
+        if ('voteGranted' in response && response.voteGranted) this.#checkVote(request, lastPosition);
+      };
+    }
+    if (request.type !== 'appendEntries' && request.type !== 'installSnapshot') return undefined;
     return (response) => {
-      if (
-        request.type === 'requestVote' &&
-        lastPositionAtRequest !== undefined &&
-        'voteGranted' in response &&
-        response.voteGranted
-      )
-        this.#checkVote(request, lastPositionAtRequest);
-      if (
-        (request.type === 'appendEntries' || request.type === 'installSnapshot') &&
-        'success' in response &&
-        response.success
-      )
-        this.#checkAcknowledgement(request);
+      if ('success' in response && response.success) this.#checkAcknowledgement(request);
     };
   }
 

@@ -1,7 +1,6 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
 import type { KvCallOptions } from '../../../client/coordination/kv-connection.ts';
-import type { RaftError } from '../../../lib/errors.ts';
-import { createNotUpgradedError } from '../../../lib/errors.ts';
+import { createNotUpgradedError, type RaftError } from '../../../lib/errors.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';

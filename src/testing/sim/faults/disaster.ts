@@ -64,17 +64,14 @@ export function captureDisaster(
   applied: readonly AppliedCommand[],
 ): Disaster | undefined {
   const disks = nodes.map((node) => {
+    const { isInitialMember, diskWipeCount } = node;
     const files = node.disk.copyFiles();
     const hasIdentity = decodeIdentity(files.get(NODE_FILE) ?? EMPTY_BYTES).type === 'value';
     // Treat a rolled-back disk as lost if none of its `witnesses` (the peers that saw its later data) survive,
     // because no tool could detect the rollback.
     const isUndetectableRollback = node.witnesses?.some((each) => survivors.includes(each)) === false;
-    return {
-      files,
-      isInitialMember: node.isInitialMember,
-      diskWipeCount: node.diskWipeCount,
-      survives: hasIdentity && survivors.includes(node) && !isUndetectableRollback,
-    };
+    const survives = hasIdentity && survivors.includes(node) && !isUndetectableRollback;
+    return { files, isInitialMember, diskWipeCount, survives };
   });
   return disks.some(({ survives }) => survives) ? { disks, applied } : undefined;
 }

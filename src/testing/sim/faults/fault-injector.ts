@@ -111,6 +111,10 @@ export class FaultInjector {
     this.after(durationMs, () => this.#linkBlockers.delete(isBlocked));
   }
 
+  isolateFor(durationMs: number, node: SimNode): void {
+    this.blockLinksFor(durationMs, (from, to) => from === node || to === node);
+  }
+
   refuseConnectionsFor(durationMs: number, nodes: readonly SimNode[]): void {
     for (const node of nodes) node.refusesConnections = true;
     this.after(durationMs, () => {
@@ -121,6 +125,10 @@ export class FaultInjector {
   /** Whether the node's bit is set in `random`. This splits the nodes into two random groups. */
   isInRandomGroup(node: SimNode, random: number): boolean {
     return ((random >> this.cluster.nodes.indexOf(node)) & 1) === 1;
+  }
+
+  areInDifferentGroups(a: SimNode, b: SimNode, random: number): boolean {
+    return this.isInRandomGroup(a, random) !== this.isInRandomGroup(b, random);
   }
 
   /** Cuts a node's power, calls `damage`, and restarts it. The simulated operator replaces it shortly afterwards. */

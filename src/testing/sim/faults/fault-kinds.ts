@@ -89,8 +89,7 @@ export const BASIC_FAULTS = {
   },
   isolate: {
     description: 'is cut off',
-    inject: (injector, node, { durationMs }) =>
-      injector.blockLinksFor(durationMs, (from, to) => from === node || to === node),
+    inject: (injector, node, { durationMs }) => injector.isolateFor(durationMs, node),
   },
   'one-way': {
     description: 'can only send, or only receive',
@@ -100,20 +99,14 @@ export const BASIC_FAULTS = {
   halves: {
     description: 'is cut off together with others',
     inject: (injector, _, { durationMs, random }) =>
-      injector.blockLinksFor(
-        durationMs,
-        (from, to) => injector.isInRandomGroup(from, random) !== injector.isInRandomGroup(to, random),
-      ),
+      injector.blockLinksFor(durationMs, (from, to) => injector.areInDifferentGroups(from, to, random)),
   },
   bridge: {
     description: 'is the only one that reaches both halves',
     inject: (injector, node, { durationMs, random }) =>
       injector.blockLinksFor(
         durationMs,
-        (from, to) =>
-          from !== node &&
-          to !== node &&
-          injector.isInRandomGroup(from, random) !== injector.isInRandomGroup(to, random),
+        (from, to) => from !== node && to !== node && injector.areInDifferentGroups(from, to, random),
       ),
   },
   'bad-network': {
@@ -223,7 +216,7 @@ export const SCENARIO_FAULTS = {
     inject: (injector, node, { durationMs, random }) => {
       const { cluster, edgeCaseClient } = injector;
       const count = 20 + (random % 200);
-      injector.blockLinksFor(2_500 + durationMs, (from, to) => from === node || to === node);
+      injector.isolateFor(2_500 + durationMs, node);
       edgeCaseClient.flood(node, count);
       // The next leader gets fewer commands, so its snapshot index falls among the old leader's uncommitted entries.
       for (let step = 0; step < 6; step++)
@@ -238,7 +231,7 @@ export const SCENARIO_FAULTS = {
       const nodes = injector.operator.activeNodes;
       const stepMs = 100 + (random % 500);
       const transferTargets = [...nodes, ...nodes];
-      injector.blockLinksFor(transferTargets.length * stepMs, (from, to) => from === node || to === node);
+      injector.isolateFor(transferTargets.length * stepMs, node);
       for (const [i, each] of transferTargets.entries())
         injector.after(i * stepMs, () => tryTransferLeadership(injector, each));
     },
@@ -286,18 +279,11 @@ export const INDEPENDENT_FAULTS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind =
-  | keyof typeof BASIC_FAULTS
-  | keyof typeof UPGRADE_FAULTS
-  | keyof typeof SCENARIO_FAULTS
-  | keyof typeof INDEPENDENT_FAULTS;
+const FAULTS = { ...BASIC_FAULTS, ...UPGRADE_FAULTS, ...SCENARIO_FAULTS, ...INDEPENDENT_FAULTS };
 
-export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
-  ...BASIC_FAULTS,
-  ...UPGRADE_FAULTS,
-  ...SCENARIO_FAULTS,
-  ...INDEPENDENT_FAULTS,
-};
+export type FaultKind = keyof typeof FAULTS;
+
+export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = FAULTS;
 
 /** Transfers leadership to `node`, or away from it if it leads. Ignores a rejection: the node may be down. */
 function tryTransferLeadership({ cluster }: FaultInjector, node: SimNode): void {

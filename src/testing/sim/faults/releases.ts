@@ -32,12 +32,8 @@ class NextKvMachine extends KvMachine {
   }
 
   override apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
-    return super.apply(
-      index,
-      level < getSimCommandLevel(command) ? command : translateSetToPut(command),
-      level,
-      timeMs,
-    );
+    const effectiveCommand = level < getSimCommandLevel(command) ? command : translateSetToPut(command);
+    return super.apply(index, effectiveCommand, level, timeMs);
   }
 
   override canGrow(command: Uint8Array): boolean {
@@ -53,9 +49,8 @@ function translateSetToPut(command: Uint8Array): Uint8Array {
 }
 
 export function createReleaseMachine(release: number, historyLimits?: Partial<HistoryLimits>): BuiltInMachine {
-  return release < NEXT_RELEASE
-    ? new KvMachine(new KvHistory(historyLimits))
-    : new NextKvMachine(new KvHistory(historyLimits));
+  const history = new KvHistory(historyLimits);
+  return release < NEXT_RELEASE ? new KvMachine(history) : new NextKvMachine(history);
 }
 
 /** Returns a function that chooses each node's initial release. In half of the runs, all get the old one. */

@@ -1,4 +1,4 @@
-import { assert, assertNever, requirePresent } from '../../../lib/assert.ts';
+import { assert, requirePresent } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { createPrng, nextChance, type Prng } from '../../../lib/prng.ts';
 import type { Disk } from '../../../raft/storage/disk.ts';
@@ -26,8 +26,6 @@ export interface FakeDiskOptions {
   readonly seed: number | string;
   /** Simulates latency: an operation completes when the returned promise resolves. Default: no delay. */
   readonly complete?: (operation: DiskOperation) => Promise<void> | undefined;
-  /** The maximum total size of all files; unlimited by default. */
-  readonly spaceBytesMax?: number;
   /** The initial files, which are already durable. Accepts the result of `copyFiles()`. */
   readonly files?: ReadonlyMap<string, Uint8Array>;
 }
@@ -49,9 +47,9 @@ const MUTATING_OPERATIONS: ReadonlySet<DiskOperationKind> = new Set([
  */
 export class FakeDisk implements DiskDevice {
   readonly #prng: Prng;
-  readonly #waitForCompletion: ((operation: DiskOperation) => Promise<void> | undefined) | undefined;
+  readonly #waitForCompletion: FakeDiskOptions['complete'];
   readonly #root = new FakeDirectory();
-  #spaceBytesMax: number;
+  #spaceBytesMax = Number.POSITIVE_INFINITY;
   #currentMountId = 0;
   #mutationCount = 0;
   #faults: { readonly kind: DiskOperationKind; readonly error: DiskFault['error']; operationsLeft: number }[] = [];
@@ -60,7 +58,6 @@ export class FakeDisk implements DiskDevice {
   constructor(options: FakeDiskOptions) {
     this.#prng = createPrng(options.seed);
     this.#waitForCompletion = options.complete;
-    this.#spaceBytesMax = options.spaceBytesMax ?? Number.POSITIVE_INFINITY;
     for (const [path, bytes] of options.files ?? []) this.#addDurableFile(path, bytes);
   }
 
@@ -81,13 +78,15 @@ export class FakeDisk implements DiskDevice {
 
   /** Randomly drops, tears or reorders unsynced writes. Existing mounts and open files fail from now on. */
   powerLoss(): void {
-    this.#invalidateMounts();
+    this.processDeath();
     this.#root.losePower(this.#prng);
   }
 
   /** Simulates kill -9. Existing mounts and open files fail from now on, but the page cache survives. */
   processDeath(): void {
-    this.#invalidateMounts();
+    this.#currentMountId++;
+    this.#faults = [];
+    this.#interruption = undefined;
   }
 
   /** Makes a single future operation fail. */
@@ -101,7 +100,7 @@ export class FakeDisk implements DiskDevice {
     this.#interruption = { by: interruption.by, atMutationCount: this.#mutationCount + interruption.nth };
   }
 
-  /** Sets the maximum total size of all files. */
+  /** Sets the maximum total size of all files, which is unlimited at first. */
   limitSpace(bytesMax: number): void {
     this.#spaceBytesMax = bytesMax;
   }
@@ -170,12 +169,6 @@ export class FakeDisk implements DiskDevice {
     else this.processDeath();
   }
 
-  #invalidateMounts(): void {
-    this.#currentMountId++;
-    this.#faults = [];
-    this.#interruption = undefined;
-  }
-
   #assertMounted(mountId: number, operation: DiskOperation): void {
     if (mountId === this.#currentMountId) return;
     throw new RaftError(
@@ -202,7 +195,7 @@ function* walkFiles(directory: FakeDirectory, prefix = ''): Generator<[string, U
   for (const name of directory.names) {
     const inode = directory.get(name);
     if (inode instanceof FakeDirectory) yield* walkFiles(inode, `${prefix}${name}/`);
-    else if (inode !== undefined) yield [`${prefix}${name}`, inode.read(0, inode.size).slice()];
+    else if (inode !== undefined) yield [`${prefix}${name}`, inode.read(0, inode.size)];
   }
 }
 
@@ -213,12 +206,6 @@ function computeTotalSize(inode: FakeInode): number {
 
 function createFaultError(operation: DiskOperation, errorCode: DiskFault['error']): RaftError {
   const subject = `Cannot ${operation.kind} ${operation.path}`;
-  switch (errorCode) {
-    case 'ENOSPC':
-      return new RaftError('disk-full', `${subject}: no space left (ENOSPC).`);
-    case 'EIO':
-      return new RaftError('disk-failed', `${subject}: input/output error (EIO).`);
-    default:
-      return assertNever(errorCode, 'fault');
-  }
+  if (errorCode === 'ENOSPC') return new RaftError('disk-full', `${subject}: no space left (ENOSPC).`);
+  return new RaftError('disk-failed', `${subject}: input/output error (EIO).`);
 }

@@ -3,7 +3,7 @@ import { RaftError } from '../../../lib/errors.ts';
 import { nextInteger } from '../../../lib/prng.ts';
 import type { Disk, DiskFile } from '../../../raft/storage/disk.ts';
 import { assertSameDirectory, ROOT_DIRECTORY, splitDiskPath } from '../../../raft/storage/disk-path.ts';
-import { FakeDirectory, type FakeInode } from './disk-directory.ts';
+import { FakeDirectory } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
 import type { DiskDevice, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 
@@ -35,16 +35,16 @@ export class MountedDisk implements Disk {
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
     const effect = (): void => {
-      const { directory, name, inode } = this.#resolveExisting('rename', from);
-      directory.rename(name, splitDiskPath(to).at(-1) ?? '', inode);
+      const { parent, name, inode } = this.#resolveExisting('rename', from);
+      parent.rename(name, splitDiskPath(to).at(-1) ?? '', inode);
     };
     await this.#runOperation('rename', from, { effect });
   }
 
   async unlink(path: string): Promise<void> {
     const effect = (): void => {
-      const { directory, name } = this.#resolveExisting('unlink', path);
-      directory.remove(name);
+      const { parent, name } = this.#resolveExisting('unlink', path);
+      parent.remove(name);
     };
     await this.#runOperation('unlink', path, { effect });
   }
@@ -99,14 +99,11 @@ export class MountedDisk implements Disk {
     return { parent, name: names.at(-1) ?? '' };
   }
 
-  #resolveExisting(
-    kind: DiskOperationKind,
-    path: string,
-  ): { readonly directory: FakeDirectory; readonly name: string; readonly inode: FakeInode } {
+  #resolveExisting(kind: DiskOperationKind, path: string) {
     const { parent, name } = this.#resolveParent(kind, path);
     const inode = parent.get(name);
     if (inode === undefined) throw createNotFoundError(kind, path);
-    return { directory: parent, name, inode };
+    return { parent, name, inode };
   }
 
   #runOperation<T>(kind: DiskOperationKind, path: string, steps: OperationSteps<T>): Promise<T> {

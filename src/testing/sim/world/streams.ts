@@ -33,7 +33,7 @@ export class SimStreams {
   /** Whether a firewall rejects new connections to an address. */
   readonly #isRefusing: (address: string) => boolean;
 
-  constructor(clock: Pick<Clock, 'soon'>, sendPacket: SendPacket, isRefusing = (_address: string) => false) {
+  constructor(clock: Pick<Clock, 'soon'>, sendPacket: SendPacket, isRefusing: (address: string) => boolean) {
     this.#isRefusing = isRefusing;
     this.#clock = clock;
     this.#sendPacket = sendPacket;
@@ -54,24 +54,14 @@ export class SimStreams {
 
   createDialer(from: string): Dial {
     return (to, events) => {
-      const outbound: ConnectionDirection = {
-        to,
-        undeliveredPackets: [],
-        deliveredCount: 0,
-        deliverableThrough: 0,
-        receiver: undefined,
+      const connection: Connection = {
+        toListener: createDirection(to),
+        toDialer: createDirection(from, events),
+        state: 'open',
       };
-      const inbound: ConnectionDirection = {
-        to: from,
-        undeliveredPackets: [],
-        deliveredCount: 0,
-        deliverableThrough: 0,
-        receiver: events,
-      };
-      const connection: Connection = { toListener: outbound, toDialer: inbound, state: 'open' };
       this.#connections.add(connection);
       this.#sendPacket(from, to, /* bytes */ 0, () => this.#accept(connection));
-      return this.#createStream(connection, outbound);
+      return this.#createStream(connection, connection.toListener);
     };
   }
 
@@ -128,4 +118,8 @@ export class SimStreams {
     for (const { receiver } of [connection.toListener, connection.toDialer])
       this.#clock.soon(() => receiver?.onClose());
   }
+}
+
+function createDirection(to: string, receiver?: StreamEvents): ConnectionDirection {
+  return { to, undeliveredPackets: [], deliveredCount: 0, deliverableThrough: 0, receiver };
 }
