@@ -53,10 +53,9 @@ you add --purge, but the cluster cannot use it again.`;
     if (flags.purge) for (const node of nodes) await removeNodeFiles(node);
     const removed = nodes.map(({ id, name, dataDir }) => ({ id, name, dataDir: flags.purge ? null : dataDir }));
     this.printResult({ dir: cluster.dir, index: configurationIndex, removed }, () => {
-      const keptDataLines = flags.purge
-        ? []
-        : [`Their data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`];
-      return [`Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`, ...keptDataLines].join('\n');
+      const removedLine = `Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`;
+      if (flags.purge) return removedLine;
+      return `${removedLine}\nTheir data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`;
     });
   }
 

@@ -121,14 +121,13 @@ empty prefix and the backup of another cluster get a warning with the number of 
       isDryRun || changes.length === 0
         ? undefined
         : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
-    const restoreDescription = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
+    const position = formatSnapshotPosition(snapshot);
+    const restoreDescription = `${pluralize(changes.length, 'key')} to the state after ${position}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
-        if (!hasMatchingKeys)
-          return `There are no keys with this prefix, either now or after ${formatSnapshotPosition(snapshot)}.`;
-        if (changes.length === 0)
-          return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
+        if (!hasMatchingKeys) return `There are no keys with this prefix, either now or after ${position}.`;
+        if (changes.length === 0) return `No key with this prefix has to change for the state after ${position}.`;
         return writeResult === undefined
           ? `Without --dry-run, this restores ${restoreDescription}.`
           : `Restored ${restoreDescription}, at index ${writeResult.index}.`;
