@@ -6,7 +6,7 @@ import { getUint32, getUint64, startsWith } from '../../lib/bytes.ts';
 import type { ReadSteps } from '../window.ts';
 
 /** A page header: id (uint64), flags (uint16), count (uint16), overflow (uint32, the number of additional pages). */
-const PAGE_HEADER_BYTES = 16;
+export const PAGE_HEADER_BYTES = 16;
 const BRANCH_FLAG = 0x01;
 const LEAF_FLAG = 0x02;
 
@@ -30,6 +30,8 @@ export interface BoltMeta {
   readonly pageSize: number;
   /** The ID of the root page, which lists all top-level buckets. */
   readonly rootPageId: number;
+  /** Undefined if the file stores no list of free pages, as is the default of etcd and Vault. */
+  readonly freeListPageId: number | undefined;
   readonly transactionId: number;
   /** The number of pages in the file, used or free. */
   readonly pageCount: number;
@@ -155,6 +157,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   return {
     pageSize,
     rootPageId: getUint64(meta, 16),
+    freeListPageId: view.getBigInt64(32, true) === -1n ? undefined : getUint64(meta, 32),
     transactionId: getUint64(meta, 48),
     pageCount: getUint64(meta, 40),
     areBothCopiesIntact: false,
