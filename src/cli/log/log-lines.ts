@@ -71,9 +71,10 @@ export function formatFactName(name: string): string {
 /** Returns the metadata and the outcome as one JSON object. The outcome's keys override facts of the same name. */
 export function toLogSummaryJson(
   { system, facts }: ForeignLogMetadata,
-  { ok, failure, advice }: VerifyOutcome,
+  { ok, failure, verdict, notChecked, advice }: VerifyOutcome,
 ): object {
-  return { system, ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ok, failure, advice };
+  const factFields = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
+  return { system, ...factFields, ok, failure, verdict, notChecked, advice };
 }
 
 /** Renders the report on a backup, or on a database stored next to a log. */

@@ -41,10 +41,10 @@ The command is read-only and works while a node is writing: an unfinished write 
     const stateFile = await this.#verifyStateFile(args.log);
     if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
     const { location, writerStatus } = await findLog(args.log, flags.dir, this.note);
-    const verdict = await withThroughputBar('Checking', async (bar) => {
+    const outcome = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writerStatus, onProgress: bar.update });
       for (;;) {
-        // The generator yields one report for each file, and returns the overall verdict.
+        // The generator yields one report for each file, and returns the overall outcome.
         const { done, value } = await reports.next();
         if (done === true) return value;
         bar.clear();
@@ -53,12 +53,14 @@ The command is read-only and works while a node is writing: an unfinished write 
         );
       }
     });
-    const { ok, summary: logSummary, states: databaseReports = [], failure, advice } = verdict;
+    const { ok, summary: logSummary, states: databaseReports = [], failure, verdict, notChecked, advice } = outcome;
     for (const report of databaseReports)
       this.printResult(toStateFileJson(report), () => renderStateFileReport(report));
     if (logSummary !== undefined)
-      this.printResult(toLogSummaryJson(logSummary, verdict), () => formatLogSummary(logSummary));
+      this.printResult(toLogSummaryJson(logSummary, outcome), () => formatLogSummary(logSummary));
     if (failure !== undefined) this.print(failure);
+    if (verdict !== undefined) this.print(verdict);
+    if (notChecked !== undefined) this.print(`Not checked: ${notChecked.join(', ')}.`);
     for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
     if (!ok) this.exit(getExitCode('damaged'));
   }

@@ -3,7 +3,7 @@
 import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
-import type { DatabaseDiskUsage, RestorableState, StateReport } from '../systems/log-format.ts';
+import type { DatabaseDiskUsage, StartupDiagnosis, StateReport } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogTailer } from './native-tailer.ts';
@@ -12,19 +12,13 @@ import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
-export interface VerifyOutcome {
+export interface VerifyOutcome extends Omit<StartupDiagnosis, 'stateReports'> {
   /** Whether a node would start with this log. */
   readonly ok: boolean;
   /** The system that wrote a foreign log, and the metadata that the log contains, such as its cluster id. */
   readonly summary?: ForeignLogMetadata;
   /** The reports for the databases next to the log, as `raft log verify --json` prints them. */
   readonly states?: readonly StateFileReport[];
-  /** A sentence that explains why a node would not start although the log itself is intact. */
-  readonly failure?: string | undefined;
-  /** Suggested next steps, one per line. */
-  readonly advice: readonly string[];
-  /** An intact snapshot or database next to the log, from which the cluster could be restored. */
-  readonly restorable?: RestorableState | undefined;
 }
 
 /** The result of checking one database, snapshot or backup file. */

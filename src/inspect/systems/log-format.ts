@@ -119,6 +119,10 @@ export interface StartupDiagnosis {
   readonly stateReports: ReadonlyMap<string, StateReport>;
   /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
+  /** If nothing is wrong: a sentence that says so, such as `Nomad would start.` */
+  readonly verdict?: string | undefined;
+  /** What could still keep the server from working, because the files do not show it. Set with `verdict`. */
+  readonly notChecked?: readonly string[] | undefined;
   /** Lines of advice: the system's own commands, and manual steps. */
   readonly advice: readonly string[];
   /** A database that can still be restored. Set only if the server's files have a problem. */

@@ -61,15 +61,14 @@ export class ForeignSource implements LogSource {
     const checkedLog = { ...scanResult, hasAllFiles, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
     const files = createServerFiles(directory);
-    const { stateReports, failure, advice, restorable } = await this.#format.diagnoseStartup(checkedLog, files);
-    const ok = checkedLog.ok && failure === undefined && [...stateReports.values()].every((state) => state.ok);
+    const { stateReports, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
+    const ok =
+      checkedLog.ok && diagnosis.failure === undefined && [...stateReports.values()].every((state) => state.ok);
     return {
       ok,
       summary: { system: this.system, facts: checkedLog.facts },
       states: [...stateReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
-      failure,
-      advice,
-      restorable,
+      ...diagnosis,
     };
   }
 
