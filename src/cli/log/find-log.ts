@@ -1,26 +1,33 @@
 // Resolves the LOG argument of the `raft log` commands to the files of a log.
 
-import { existsSync, lstatSync } from 'node:fs';
+import { createReadStream, existsSync, lstatSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
+import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
+import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
 import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../io/binary-streams.ts';
+import { requireRedirectedInput } from '../io/binary-streams.ts';
 
 const LOG_DESCRIPTION =
-  'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
+  'A log file (also gzipped or zipped; - for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
 
 export const logArgument = { log: requiredArgument(LOG_DESCRIPTION) };
+
+export const installedLogArgument = {
+  log: optionalArgument(`${LOG_DESCRIPTION} Default, on a terminal: those of these programs on this machine.`),
+};
 
 export const optionalLogArgument = {
   log: optionalArgument(
@@ -44,22 +51,41 @@ export async function findLog(
   clusterDir: string | undefined,
   note: (text: string) => void,
 ): Promise<ResolvedLog> {
-  if (name === STDIO_PATH) return { location: await locateStdinLog(), writerStatus: 'none' };
-  const location = await locateLogOrExplain(await resolveLogPath(name, clusterDir), clusterDir);
+  const path = name === STDIO_PATH ? name : await resolveLogPath(name, clusterDir);
+  const readablePath = await getReadablePath(path);
+  if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
+  const location = await locateLogOrExplain(path, clusterDir);
   return { location, writerStatus: await detectWriterStatus(location, note) };
 }
 
-/** Returns `path`, or for `-` the path of a copy of standard input. */
-export async function getReadablePath(path: string): Promise<string> {
-  if (path !== STDIO_PATH) return path;
-  requireRedirectedInput('A log');
-  return await getSeekableInputPath();
+/** A pipe can be read only once, and unpacking is slow. */
+const openedFiles = new Map<string, Promise<UnpackedFile>>();
+
+/** Makes a file readable at any offset: copies a pipe or standard input (`-`), and unpacks gzip and zip. */
+export function openPackedFile(name: string): Promise<UnpackedFile> {
+  const file = openedFiles.get(name) ?? copyIfPipe(name).then((path) => unpackFile(path, name));
+  openedFiles.set(name, file);
+  return file;
 }
 
-async function locateStdinLog(): Promise<LogLocation> {
-  const location = await locateAnyLog(await getReadablePath(STDIO_PATH));
+/** Returns `path`, or the path of a temporary copy: see `openPackedFile`. */
+export async function getReadablePath(path: string): Promise<string> {
+  return (await openPackedFile(path)).path;
+}
+
+async function copyIfPipe(path: string): Promise<string> {
+  if (path === STDIO_PATH) {
+    requireRedirectedInput('A log');
+    return await copyToTempFile(process.stdin, 'standard input');
+  }
+  const isPipe = (await stat(path).catch(() => undefined))?.isFIFO() === true;
+  return isPipe ? await copyToTempFile(createReadStream(path), path) : path;
+}
+
+async function locateCopy(path: string, name: string): Promise<LogLocation> {
+  const location = await locateAnyLog(path);
   const [segment] = location.segments;
-  return { ...location, path: STDIO_PATH, segments: [{ ...segment, name: STDIO_PATH, shownAs: STDIO_PATH }] };
+  return { ...location, path: name, segments: [{ ...segment, name, shownAs: name }] };
 }
 
 /** Like `findLog`, but throws `unsupported` for a log of etcd, Consul, Nomad or Vault. */

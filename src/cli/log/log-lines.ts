@@ -50,8 +50,10 @@ export function renderVerifyReport(report: VerifyReport): string {
       : `, index ${first.index} to ${last.index}, term ${first.term} to ${last.term}`;
   // Spell out "no entries": an empty log is valid, but it may have been truncated by mistake.
   const entryCount = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
+  // A file without any entry may as well be an intact file of another program.
+  const failure = entries === 0 && problems[0]?.problem === 'not-a-log' ? 'NOT RECOGNIZED' : 'DAMAGED';
   const lines = [
-    `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
+    `${file}: ${ok ? 'ok' : failure}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
     ...problems.map(formatVerifyProblem),
     ...(problemsLeftOut === 0 ? [] : [`  and ${pluralize(problemsLeftOut, 'more problem')}`]),
   ];

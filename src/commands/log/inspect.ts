@@ -4,7 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
-import { logArgument } from '../../cli/log/find-log.ts';
+import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
@@ -47,8 +47,8 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
-    if (flags.follow && args.log === STDIO_PATH)
-      throw createUsageError('--follow does not work with standard input.', [
+    if (flags.follow && (args.log === STDIO_PATH || (await getReadablePath(args.log)) !== args.log))
+      throw createUsageError('--follow does not work with standard input or an archive.', [
         'raft log inspect -   # shows the whole log',
       ]);
     const { location, writerStatus } = await this.requireLog(args.log, flags.dir);

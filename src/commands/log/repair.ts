@@ -8,7 +8,7 @@ import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findNativeLog, type ResolvedLog } from '../../cli/log/find-log.ts';
+import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
@@ -60,8 +60,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
-    if (args.log === STDIO_PATH)
-      throw createUsageError('A log from standard input cannot be repaired.', [
+    if (args.log === STDIO_PATH || (await getReadablePath(args.log)) !== args.log)
+      throw createUsageError('A log from standard input or an archive cannot be repaired.', [
         'Save it to a file first: raft log repair FILE',
       ]);
     const damagedLog = await findNativeLog(args.log, flags.dir, this.note);

@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLog, getReadablePath, logArgument } from '../../cli/log/find-log.ts';
+import { findLocalCluster, findLog, installedLogArgument, openPackedFile } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -14,7 +14,8 @@ import {
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { StateFileCheck } from '../../inspect/source/log-source.ts';
-import { getExitCode } from '../../lib/errors.ts';
+import { DamagedArchiveError } from '../../inspect/source/unpack.ts';
+import { createUsageError, getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogVerify extends BaseCommand {
@@ -23,24 +24,49 @@ export class LogVerify extends BaseCommand {
   static override description =
     prose`The exit code is 65 if a node would refuse to start with the log, otherwise 0. --json prints one object for
 each file: {"file","bytes","entries","first","last","problems","ok"}, and {"file","snapshotOf","ok"} for snapshots.
-Of etcd, Consul, Nomad and Vault, the last object says whether the server would start: {"system","ok","failure","advice"}.
+Of etcd, Consul, Nomad and Vault, the last object says whether the server would start: {"system","ok","failure",
+"verdict","notChecked","advice"}. An intact file of a kind that is not read gives 78.
 The command is read-only and works while a node is writing: an unfinished write does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
     '<%= config.bin %> <%= command.id %> ./raft-data/node1 --json',
+    '<%= config.bin %> <%= command.id %> etcd-snapshot.zip',
   ];
 
-  static override args = logArgument;
+  static override args = installedLogArgument;
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
   static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...dirFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const stateFile = await this.#verifyStateFile(args.log);
-    if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
-    const { location, writerStatus } = await findLog(args.log, flags.dir, this.note);
+    let isIntact = true;
+    for (const name of args.log === undefined ? await this.#findInstalledLogs(flags.dir) : [args.log]) {
+      const stateFile = await verifyStateFile(name);
+      if (stateFile !== undefined) this.#printStateFileReport(stateFile);
+      isIntact = (stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir))) && isIntact;
+    }
+    if (!isIntact) this.exit(getExitCode('damaged'));
+  }
+
+  async #findInstalledLogs(dir: string | undefined): Promise<readonly string[]> {
+    const failure = createUsageError('An argument is missing.', [
+      'Usage: raft log verify LOG',
+      'raft log verify --help   # explains its arguments and flags',
+    ]);
+    if (dir !== undefined || (await findLocalCluster(dir)) !== undefined) throw failure;
+    const { describeServer, formatVerifyCommand, requireInstalledServers } = await import(
+      '../../cli/installed-servers.ts'
+    );
+    const isJson = this.jsonEnabled();
+    const servers = await requireInstalledServers({ isJson, failure, formatCommand: formatVerifyCommand });
+    for (const server of servers) this.note(`Found ${describeServer(server)}: ${formatVerifyCommand(server)}`);
+    return servers.map(({ dataDirectory }) => dataDirectory);
+  }
+
+  async #verifyLog(name: string, dir: string | undefined): Promise<boolean> {
+    const { location, writerStatus } = await findLog(name, dir, this.note);
     const outcome = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writerStatus, onProgress: bar.update });
       for (;;) {
@@ -62,20 +88,32 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (verdict !== undefined) this.print(verdict);
     if (notChecked !== undefined) this.print(`Not checked: ${notChecked.join(', ')}.`);
     for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
-    if (!ok) this.exit(getExitCode('damaged'));
-  }
-
-  /** Verifies the argument if it is a state file, such as a snapshot or database. Returns undefined if it is a log. */
-  async #verifyStateFile(logName: string): Promise<StateFileCheck | undefined> {
-    const path = await getReadablePath(logName);
-    const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
-    const stateFile = await withThroughputBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
-    return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };
+    return ok;
   }
 
   #printStateFileReport({ report, advice }: StateFileCheck): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
     for (const line of advice) this.print(line);
-    if (!report.ok) this.exit(getExitCode('damaged'));
+  }
+}
+
+/** Verifies a snapshot, database or backup, or an archive that cannot be unpacked. Returns undefined for a log. */
+async function verifyStateFile(name: string): Promise<StateFileCheck | undefined> {
+  try {
+    const { path, commands } = await openPackedFile(name);
+    const source = name === STDIO_PATH || name.startsWith('/dev/') ? 'FILE' : name;
+    const target = quoteShellArg(commands.length === 0 ? source : `${source}.unpacked`);
+    const check = await withThroughputBar('Checking', (bar) => checkStateFile(path, target, bar.update));
+    if (check === undefined) return undefined;
+    const [first, ...others] = commands;
+    const unpackLine = `  ${[`${first} ${quoteShellArg(source)}`, ...others].join(' | ')} > ${target}`;
+    const needsUnpacking =
+      first !== undefined && (check.report.ok || check.advice.some((line) => line.includes(target)));
+    const advice = needsUnpacking ? ['Unpack it before a restore:', unpackLine, ...check.advice] : check.advice;
+    return { ...check, advice, report: { ...check.report, file: name } };
+  } catch (error) {
+    if (!(error instanceof DamagedArchiveError)) throw error;
+    const report = { file: name, ok: false, facts: [], problems: [error.problem] };
+    return { report, system: 'unknown', advice: ['Use another backup.'] };
   }
 }

@@ -90,7 +90,7 @@ export class NativeSource implements LogSource {
 
 /** Returns the path to suggest for `raft log repair`. Repair needs the whole log, not a single segment. */
 function getRepairPath(location: LogLocation): string {
-  // `shownAs` is set for a log from standard input, whose path means nothing to the user.
+  // `shownAs` is set for a temporary copy, whose path means nothing to the user.
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }

@@ -1,63 +1,126 @@
 // Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
-import { createReadStream } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
-import { createGunzip } from 'node:zlib';
-import { EMPTY_BYTES, startsWith } from '../../../lib/bytes.ts';
+import { basename, dirname, join, resolve } from 'node:path';
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
-import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { readBuckets } from '../../../logfmt/containers/bbolt-buckets.ts';
-import { BOLT_HEAD_BYTES, isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
+import {
+  type BucketRoot,
+  type BucketVisitor,
+  decodeBucketRoot,
+  readBucket,
+  readBuckets,
+} from '../../../logfmt/containers/bbolt-buckets.ts';
+import { BOLT_HEAD_BYTES, isBoltFile, readBoltMeta } from '../../../logfmt/containers/bbolt-pages.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { FileWindow } from '../../../logfmt/window.ts';
+import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { KeyState } from '../../replay/key-state.ts';
 import type { SavedReplay } from '../../systems/foreign-replay.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import { suggestBackupRestore } from '../../systems/hashicorp/advice.ts';
 import { BackupChecker } from '../../systems/hashicorp/backup.ts';
 import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
-import { findFact, type StateFormat } from '../../systems/log-format.ts';
+import { findSnapshotProblem, parseSnapshotIndex } from '../../systems/hashicorp/snapshots.ts';
+import { createFact, findFact, type StateFormat } from '../../systems/log-format.ts';
 import { readBytes } from '../log-file.ts';
 import type { StateFileCheck } from '../log-source.ts';
 import { type OnProgress, readFileSize } from '../progress.ts';
-import { createUnreadableLogError } from '../read-error.ts';
-import { runFileParser } from './server-files.ts';
+import { DamagedArchiveError, gunzip, isGzip } from '../unpack.ts';
+import { createServerFiles, runFileParser } from './server-files.ts';
 
 /** The log of hashicorp/raft. It is a bbolt file like the databases, but is not a state file. */
 const HASHICORP_LOG_FILE = 'raft.db';
 const HASHICORP_LOG_BUCKET = 'logs';
 
+const SNAPSHOT_FILES = ['meta.json', 'state.bin'];
+
 /** Log files may legitimately be empty or all zeros. Any other file is expected to be a backup or a database. */
 const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
 
-const GZIP_MAGIC = Uint8Array.of(0x1f, 0x8b);
-
-/** Returns undefined for files that are not state files. Errors: `not-permitted`, `disk-failed`. */
+/** Returns undefined for files that are not state files. Errors: `unsupported`, `not-permitted`, `disk-failed`. */
 export async function checkStateFile(
   path: string,
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<StateFileCheck | undefined> {
+  const snapshotDirectory = findSnapshotDirectory(path);
+  if (snapshotDirectory !== undefined) return await checkSnapshotDirectory(snapshotDirectory);
   const head = await readHeaderOrEmpty(path);
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
   const format = STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
-  if (format === undefined && !bucketNames.includes(HASHICORP_LOG_BUCKET) && basename(path) !== HASHICORP_LOG_FILE) {
-    const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
-    const advice = ['If it is a backup, use another one.'];
-    return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
-  }
+  if (format === undefined && !bucketNames.includes(HASHICORP_LOG_BUCKET) && basename(path) !== HASHICORP_LOG_FILE)
+    return await checkOtherBoltFile(path, quotedPath, bucketNames);
   const report = format && (await runFileParser(path, (fileBytes) => format.check(fileBytes)));
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
   const siblingFiles = await readdir(dirname(path)).catch(() => []);
   const advice = report.ok ? format.suggestUsage?.(quotedPath, report) : format.suggestRepair(quotedPath, siblingFiles);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
+}
+
+/** Reports the damage of a bbolt file without a log or a state. Throws `unsupported` if it has none. */
+async function checkOtherBoltFile(path: string, name: string, buckets: readonly string[]): Promise<StateFileCheck> {
+  if (await runFileParser(path, isTreeIntact)) {
+    const content = buckets.length === 0 ? 'It has no buckets' : `Its buckets: ${buckets.slice(0, 8).join(', ')}`;
+    const message = `${name} is a bbolt database whose pages are intact, but it is neither a Raft log nor a state.`;
+    throw new RaftError('unsupported', `${message} ${content}.`, {
+      suggestions: ['Give the data directory of a server, or a backup.'],
+    });
+  }
+  const problems = ['its buckets are damaged, so it is unknown which program has written it'];
+  const advice = ['If it is a backup, use another one.'];
+  return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
+}
+
+/** Whether all pages of all buckets, also of nested ones, can be read. */
+function* isTreeIntact(): ReadSteps<boolean> {
+  const meta = yield* readBoltMeta();
+  if (meta === undefined) return false;
+  const roots: BucketRoot[] = [meta.rootPageId];
+  const seenPageIds = new Set<number>();
+  let isIntact = true;
+  const visitor: BucketVisitor = {
+    onItems: (items) => roots.push(...items.filter(({ isBucket }) => isBucket).map(decodeBucketRoot)),
+    onDamage: () => {
+      isIntact = false;
+    },
+  };
+  for (let root = roots.pop(); root !== undefined; root = roots.pop())
+    yield* readBucket(root, meta, visitor, seenPageIds);
+  return isIntact;
+}
+
+/** Returns the snapshot of Consul or Nomad that `path` is, or whose `state.bin` or `meta.json` it is. */
+function findSnapshotDirectory(path: string): string | undefined {
+  const directory = SNAPSHOT_FILES.includes(basename(path)) && existsSync(path) ? dirname(path) : path;
+  const fileCount = SNAPSHOT_FILES.filter((name) => existsSync(join(directory, name))).length;
+  const hasSnapshotName = parseSnapshotIndex(basename(resolve(directory))) !== undefined;
+  // An unpacked backup has the same two files, but its checksums are in a third.
+  const isUnpackedBackup = existsSync(join(directory, 'SHA256SUMS'));
+  return fileCount >= (hasSnapshotName ? 1 : 2) && !isUnpackedBackup ? directory : undefined;
+}
+
+async function checkSnapshotDirectory(directory: string): Promise<StateFileCheck> {
+  const problem = await findSnapshotProblem('.', createServerFiles(directory));
+  const index = parseSnapshotIndex(basename(resolve(directory)));
+  const facts = index === undefined ? [] : [createFact('index', index)];
+  const report = {
+    file: directory,
+    ok: problem === undefined,
+    facts,
+    problems: problem === undefined ? [] : [problem],
+  };
+  return {
+    report,
+    system: 'hashicorp/raft',
+    advice: ['This is one snapshot. To check a server, give its data directory.'],
+  };
 }
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
@@ -114,10 +177,6 @@ function readHeaderOrEmpty(path: string): Promise<Uint8Array> {
   return readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => EMPTY_BYTES);
 }
 
-function isGzip(bytes: Uint8Array): boolean {
-  return startsWith(bytes, GZIP_MAGIC);
-}
-
 /** Checks a compressed backup of Consul, Nomad or Vault. Returns undefined for any other file. */
 async function checkBackup(
   path: string,
@@ -149,23 +208,14 @@ async function decompressIntoChecker(
   checker: BackupChecker,
   onBytesRead: (bytes: number) => void,
 ): Promise<string | undefined> {
-  const file = createReadStream(path);
-  const gunzip = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
-  // Wrap read errors, so that they are not mistaken for decompression errors, which mean a damaged backup.
-  file.once('error', (error) => gunzip.destroy(createUnreadableLogError(path, error)));
   try {
-    for await (const chunk of file.pipe(gunzip)) {
+    for await (const chunk of gunzip(path, path, onBytesRead)) {
       checker.feed(chunk);
-      onBytesRead(file.bytesRead);
-      if (!checker.mayBeBackup) return undefined;
+      if (!checker.mayBeBackup) break;
     }
     return undefined;
   } catch (error) {
-    const code = getSystemErrorCode(error);
-    if (code === 'Z_BUF_ERROR') return 'its end is missing';
-    if (code === 'Z_DATA_ERROR') return 'its compressed data are damaged';
+    if (error instanceof DamagedArchiveError) return error.problem;
     throw error;
-  } finally {
-    file.destroy();
   }
 }

@@ -1,0 +1,47 @@
+// Lets `raft status` and `raft log verify` work without arguments on a machine with etcd, Consul, Nomad or Vault.
+
+import { findInstalledServers, type InstalledServer } from '../inspect/source/foreign/installed-servers.ts';
+import { RaftError } from '../lib/errors.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
+
+export interface DiscoveryOptions {
+  readonly isJson: boolean;
+  /** The error of the command if it finds nothing. */
+  readonly failure: RaftError;
+  /** Whether the command can do its work on this server. */
+  readonly canUse?: (server: InstalledServer) => boolean;
+  /** Returns the command line that names the server. */
+  readonly formatCommand: (server: InstalledServer) => string;
+}
+
+/**
+ * Returns the usable servers of this machine, but only to a person at a terminal. A script must not start to act on
+ * a server that it never named, so it gets `failure`, with the commands that name each one.
+ */
+export async function requireInstalledServers(options: DiscoveryOptions): Promise<readonly InstalledServer[]> {
+  const { isJson, failure, canUse = () => true, formatCommand } = options;
+  const { servers, wasDenied } = await findInstalledServers();
+  const usable = servers.filter(canUse);
+  if (usable.length > 0 && process.stdout.isTTY && !isJson) return usable;
+  const suggestions = [
+    ...servers.map((server) => `${formatCommand(server)}   # ${describeServer(server)}`),
+    ...(wasDenied ? ['This machine has files of etcd, Consul, Nomad or Vault that you may not read. Try sudo.'] : []),
+    ...failure.suggestions,
+  ];
+  throw new RaftError(failure.code, failure.message, { suggestions });
+}
+
+export function describeServer({ program, kind = 'service' }: InstalledServer): string {
+  const installer = {
+    service: '',
+    kubeadm: ' of kubeadm',
+    k3s: ' of k3s',
+    rke2: ' of RKE2',
+    openshift: ' of OpenShift',
+  };
+  return `${program}${installer[kind]} on this machine`;
+}
+
+export function formatVerifyCommand({ dataDirectory }: InstalledServer): string {
+  return `raft log verify ${quoteShellArg(dataDirectory)}`;
+}

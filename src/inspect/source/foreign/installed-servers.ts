@@ -1,0 +1,135 @@
+// Finds the servers of etcd, Consul, Nomad and Vault that are installed on this machine, by the usual paths.
+
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isPermissionError } from '../../../lib/fs-errors.ts';
+import { INSTALLATIONS, type Installation, type InstallationKind } from '../../systems/etcd/installation.ts';
+
+export interface InstalledServer {
+  readonly program: 'etcd' | 'Consul' | 'Nomad' | 'Vault';
+  readonly dataDirectory: string;
+  /** Set for etcd. */
+  readonly kind?: InstallationKind;
+  /** Set for etcd: the values for the flags of `etcdctl` with these names. */
+  readonly client?: ClientSettings;
+}
+
+type ClientSettings = { readonly endpoints: string } & { readonly [flag in 'cacert' | 'cert' | 'key']?: string };
+
+/** The data directories of HashiCorp's packages, and the directory in each that only a server has. */
+const HASHICORP_SERVERS = [
+  { program: 'Consul', dataDirectory: '/opt/consul', raft: 'raft' },
+  { program: 'Nomad', dataDirectory: '/opt/nomad/data', raft: 'server/raft' },
+  { program: 'Vault', dataDirectory: '/opt/vault/data', raft: 'raft' },
+] as const;
+
+/** The files with the variables of an etcd service: of Debian, Fedora and Kubespray. */
+const ENVIRONMENT_FILES = ['/etc/default/etcd', '/etc/etcd/etcd.conf', '/etc/etcd.env'];
+
+/** Looks below `root`. `wasDenied` is true if a file could not be read, so that servers may be missing. */
+export async function findInstalledServers(root = '/') {
+  const machine = new MachineFiles(root);
+  const servers: InstalledServer[] = [];
+  for (const installation of INSTALLATIONS) {
+    const etcd = await findEtcd(installation, machine);
+    if (etcd === undefined) continue;
+    servers.push(etcd);
+    break;
+  }
+  for (const { program, dataDirectory, raft } of HASHICORP_SERVERS)
+    if (machine.has(join(dataDirectory, raft)))
+      servers.push({ program, dataDirectory: machine.resolve(dataDirectory) });
+  return { servers, wasDenied: machine.wasDenied };
+}
+
+async function findEtcd(installation: Installation, machine: MachineFiles): Promise<InstalledServer | undefined> {
+  const { kind, manifest, tls } = installation;
+  if (manifest !== undefined && !machine.has(manifest)) return undefined;
+  const flags = await readEtcdFlags(installation, machine);
+  const dataDirectory = flags.get('data-dir') ?? installation.dataDirectory;
+  if (!machine.has(join(dataDirectory, 'member'))) return undefined;
+  const urls = (flags.get('listen-client-urls') ?? `${tls ? 'https' : 'http'}://127.0.0.1:2379`).split(',');
+  // The certificate of a member is valid for the address that it advertises, but not always for loopback.
+  const endpoints = flags.get('advertise-client-urls')?.split(',')[0] ?? urls[0]?.replace('0.0.0.0', '127.0.0.1') ?? '';
+  const files = endpoints.startsWith('https:') ? findCertificates(installation, flags, machine) : {};
+  const certificates = Object.entries(files).flatMap(([flag, path]) => (path ? [[flag, machine.resolve(path)]] : []));
+  const client = { endpoints, ...Object.fromEntries(certificates) };
+  return { program: 'etcd', kind, dataDirectory: machine.resolve(dataDirectory), client };
+}
+
+/** Reads the flags of etcd from kubeadm's manifest, or from the variables of a service. */
+async function readEtcdFlags(
+  { kind, manifest = '' }: Installation,
+  machine: MachineFiles,
+): Promise<Map<string, string>> {
+  if (kind === 'kubeadm') return parsePodFlags((await import('yaml')).parseDocument(machine.read(manifest)).toJS());
+  const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => machine.read(file)).join('\n') : '';
+  const variables = [...text.matchAll(/^ETCD_(\w+)=["']?([^"'\n]+)/gm)];
+  return new Map(variables.map(([, name = '', value = '']) => [name.toLowerCase().replaceAll('_', '-'), value]));
+}
+
+interface PodManifest {
+  readonly spec?: {
+    readonly containers?: readonly { readonly command?: readonly unknown[] }[];
+    readonly volumes?: readonly { readonly name?: string; readonly hostPath?: { readonly path?: string } }[];
+  };
+}
+
+function parsePodFlags(pod: PodManifest | null): Map<string, string> {
+  const words = pod?.spec?.containers?.[0]?.command ?? [];
+  const matches = words.map((word) => /^--([\w-]+)=(.*)$/.exec(String(word)) ?? []);
+  const flags = new Map(matches.map(([, name = '', value = '']) => [name, value]));
+  // After a restore, the volume often points to a new directory, while the path in the container stays.
+  const hostPath = pod?.spec?.volumes?.find(({ name }) => name === 'etcd-data')?.hostPath?.path;
+  return hostPath === undefined ? flags : flags.set('data-dir', hostPath);
+}
+
+function findCertificates({ tls }: Installation, flags: ReadonlyMap<string, string>, machine: MachineFiles) {
+  // A service has no certificate for clients. That of the server is usually valid for both uses.
+  if (tls === undefined)
+    return { cacert: flags.get('trusted-ca-file'), cert: flags.get('cert-file'), key: flags.get('key-file') };
+  if (tls.client !== undefined)
+    return Object.fromEntries(Object.entries(tls.client).map(([flag, name]) => [flag, join(tls.directory, name)]));
+  // OpenShift's own tools use the certificate of a peer.
+  const secrets = join(tls.directory, 'secrets/etcd-all-certs');
+  const peer = machine.list(secrets).find((name) => /^etcd-peer-.*\.crt$/.test(name));
+  const cacert = ['etcd-all-bundles/server-ca-bundle.crt', 'etcd-serving-ca/ca-bundle.crt']
+    .map((name) => join(tls.directory, 'configmaps', name))
+    .find((path) => machine.has(path));
+  return { cacert, cert: peer && join(secrets, peer), key: peer && join(secrets, peer.replace(/crt$/, 'key')) };
+}
+
+/** Reads files that may not exist, and remembers whether access to one was denied. */
+class MachineFiles {
+  wasDenied = false;
+  readonly #root: string;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  resolve(path: string): string {
+    return join(this.#root, path);
+  }
+
+  has(path: string): boolean {
+    return this.#try(() => statSync(this.resolve(path))) !== undefined;
+  }
+
+  read(path: string): string {
+    return this.#try(() => readFileSync(this.resolve(path), 'utf8')) ?? '';
+  }
+
+  list(path: string): readonly string[] {
+    return this.#try(() => readdirSync(this.resolve(path))) ?? [];
+  }
+
+  #try<T>(read: () => T): T | undefined {
+    try {
+      return read();
+    } catch (error) {
+      this.wasDenied ||= isPermissionError(error);
+      return undefined;
+    }
+  }
+}

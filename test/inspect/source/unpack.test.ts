@@ -1,0 +1,81 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { checkStateFile } from '../../../src/inspect/source/foreign/state-file.ts';
+import { unpackFile } from '../../../src/inspect/source/unpack.ts';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const read = (name: string) => readFileSync(fixturePath(name));
+const [ETCD, ZIP, NOMAD] = [read('etcd/backup.db'), read('etcd/backup.db.zip'), read('backups/nomad.snap')];
+
+function save(bytes: Uint8Array): string {
+  const path = join(temporaryDirectory(), 'backup');
+  writeFileSync(path, bytes);
+  return path;
+}
+
+function flipByte(bytes: Buffer, offset: number): Buffer {
+  const copy = Buffer.from(bytes);
+  copy.writeUInt8(copy.readUInt8(offset) ^ 0x11, offset);
+  return copy;
+}
+
+describe('unpacking', () => {
+  it.each([
+    ['a plain backup', ETCD, ETCD, []],
+    ['gzip', gzipSync(ETCD), ETCD, ['gzip -dc']],
+    ['zip', ZIP, ETCD, ['unzip -p']],
+    ['a gzipped zip', gzipSync(ZIP), ETCD, ['gzip -dc', 'unzip -p']],
+    ['a backup of Nomad', NOMAD, NOMAD, []],
+    ['a backup of Nomad that was compressed again', gzipSync(NOMAD), NOMAD, ['gzip -dc']],
+  ])('gives what a restore needs from %s', async (_, packed, content, commands) => {
+    const file = await unpackFile(save(packed), 'NAME');
+    expect(file.commands).toEqual(commands);
+    expect(readFileSync(file.path).equals(content)).toBe(true);
+  });
+
+  it.each([
+    ['a cut gzip', gzipSync(ETCD).subarray(0, 2_000)],
+    ['a cut zip', ZIP.subarray(0, 2_000)],
+    ['a gzip with a wrong byte', flipByte(gzipSync(ETCD), 1_000)],
+    ['a zip with a wrong byte', flipByte(ZIP, 1_000)],
+    ['a zip with a wrong checksum', flipByte(ZIP, ZIP.indexOf('PK\x01\x02') + 16)],
+  ])('reports %s as damaged', async (_, packed) => {
+    await expect(unpackFile(save(packed), 'NAME')).rejects.toMatchObject({ code: 'damaged' });
+  });
+
+  it.each([
+    ['compressed with zstd', Buffer.from('28b52ffd0458', 'hex')],
+    ['encrypted', Buffer.from('age-encryption.org/v1\n')],
+    ['a backup of Consul, Nomad or Vault without its gzip', gunzipSync(NOMAD)],
+    ['a tar archive', gzipSync(flipByte(gunzipSync(NOMAD), 0))],
+  ])('names a file that is %s', async (description, bytes) => {
+    await expect(unpackFile(save(bytes), 'NAME')).rejects.toMatchObject({
+      code: 'unsupported',
+      message: expect.stringContaining(`NAME is ${description}.`),
+    });
+  });
+});
+
+describe('a file beside the log of a server', () => {
+  const catalog = read('vault/v2/raft/wal/wal-meta.db');
+
+  it('is not called damaged only because it is no log', async () => {
+    await expect(checkStateFile(save(catalog), 'NAME')).rejects.toMatchObject({
+      code: 'unsupported',
+      message: expect.stringContaining('Its buckets: stable, wal-meta.'),
+    });
+  });
+
+  it('is damaged if its pages are', async () => {
+    const check = await checkStateFile(save(Buffer.from(catalog).fill(0, 8_192)), 'NAME');
+    expect(check?.report.ok).toBe(false);
+  });
+
+  it.each(['', '/state.bin'])('is checked as a snapshot: SNAPSHOT%s', async (file) => {
+    const check = await checkStateFile(fixturePath(`consul/raft/snapshots/2-40-1798119119572${file}`), 'NAME');
+    expect(check?.report).toMatchObject({ ok: true, facts: [{ name: 'index', value: '40' }] });
+  });
+});
