@@ -1,11 +1,11 @@
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { renderNetworkFaults } from '../cli/cluster/cluster-rows.ts';
-import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
+import { etcdFlags, findAnyCluster, findInstalledEtcd } from '../cli/cluster/find-etcd.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { optionalArgument } from '../cli/flags/arguments.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
-import { createUsageError, getExitCode } from '../lib/errors.ts';
+import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
@@ -21,7 +21,7 @@ export class Status extends BaseCommand {
 The lag of a node is the number of log entries that it is behind the leader. raft top shows more, and keeps it up to date.
 
 It also works with a running etcd: give the addresses of its members and the flags of etcdctl, or set its variables. It sends
-only requests that write nothing.
+only requests that write nothing. On a terminal, it finds the etcd of this machine by itself if there is no other cluster.
 
 If all members are down, give their data directories, or copies of them: it says which one to continue from.`;
 
@@ -41,7 +41,10 @@ If all members are down, give their data directories, or copies of them: it says
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#inspectOffline(argv.map(String));
-    const targetCluster = await findAnyCluster(flags);
+    const targetCluster = await findAnyCluster(flags).catch((error: unknown) => {
+      if (!(error instanceof RaftError) || error.code !== 'no-such-file') throw error;
+      return findInstalledEtcd(flags, error, this.jsonEnabled(), this.note);
+    });
     const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), (text) =>
       this.rewriteSuggestedCommands(text),
     );

@@ -2,8 +2,11 @@
 
 import * as Flags from '@oclif/core/flags';
 import { parseNodeUrls } from '../../client/addresses.ts';
+import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
+import type { InstallationKind } from '../../inspect/systems/etcd/installation.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { MemberTlsOptions } from '../../operate/etcd/member-client.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
@@ -39,7 +42,7 @@ interface EtcdFlags extends ServerFlags {
 }
 
 /** Finds the cluster for `raft status` and `raft top`: an etcd cluster, or a native one (run by this program). */
-export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
+export async function findAnyCluster(flags: EtcdFlags, installation?: InstallationKind): Promise<TargetCluster> {
   const { endpoints, isEtcd: isDeclaredEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
     rejectEtcdFlags(flags);
@@ -55,7 +58,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
     const probeResult = await detectEtcd(endpoints, tls).catch(toRaftError);
     if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
   }
-  const etcdUrls = isDeclaredEtcd ? endpoints : await detectEtcd(endpoints, tls);
+  const etcdUrls = isDeclaredEtcd || installation !== undefined ? endpoints : await detectEtcd(endpoints, tls);
   if (etcdUrls === undefined) return findCluster(flags);
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
@@ -76,6 +79,28 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
     },
   });
   return { servers: etcdUrls, localCluster: undefined, credentials: undefined, foreignPoller };
+}
+
+/** Finds the etcd of this machine, unless the user chose a cluster. `failure` is the error of `findAnyCluster`. */
+export async function findInstalledEtcd(
+  flags: EtcdFlags,
+  failure: RaftError,
+  isJson: boolean,
+  note: (text: string) => void,
+): Promise<TargetCluster> {
+  if ((flags.dir ?? flags.tls ?? (await resolveEndpoints(flags)).endpoints) !== undefined) throw failure;
+  const { describeServer, formatVerifyCommand, requireInstalledServers } = await import('../installed-servers.ts');
+  const formatCommand = (server: InstalledServer) => {
+    const words = Object.entries(server.client ?? {}).map(([name, value]) => `--${name} ${quoteShellArg(value)}`);
+    // Of Consul, Nomad and Vault, only the files can be diagnosed.
+    return words.length === 0 ? formatVerifyCommand(server) : `raft status ${words.join(' ')}`;
+  };
+  const canUse = ({ client }: InstalledServer) => client !== undefined;
+  const [etcd] = await requireInstalledServers({ isJson, failure, canUse, formatCommand });
+  if (etcd?.client === undefined) throw failure;
+  note(`Found ${describeServer(etcd)}, with its data in ${etcd.dataDirectory}: ${formatCommand(etcd)}`);
+  const { endpoints, ...certificates } = etcd.client;
+  return findAnyCluster({ ...certificates, server: parseNodeUrls(endpoints, 'http') }, etcd.kind);
 }
 
 const ETCD_ONLY_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
