@@ -110,13 +110,16 @@ const KNOWN_PROGRAMS = [
   ['Vault', '/v1/sys/seal-status', (json: unknown) => getField(json, 'sealed') !== undefined],
   // Only Consul has this path. It needs neither a token nor a leader.
   ['Consul', '/v1/catalog/datacenters', Array.isArray],
-  ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
+  // Consul has this path too, so it is tried first. With `?stale`, Nomad answers without a leader.
+  ['Nomad', '/v1/status/leader?stale', (json: unknown) => typeof json === 'string'],
 ] as const;
 
 /** Identifies the program at an address where a Raft node was expected, if it is one of `KNOWN_PROGRAMS`. */
 export async function identifyProgram(get: HttpGet): Promise<(typeof KNOWN_PROGRAMS)[number][0] | undefined> {
   for (const [name, path, matches] of KNOWN_PROGRAMS) {
     const exchange = await get(path);
+    // A timeout does not rule this program out, so a later match would be a guess.
+    if (exchange.type === 'failed' && exchange.cause === 'time') return undefined;
     if (exchange.type === 'answered' && matches(tryParseJsonBytes(exchange.body))) return name;
   }
   return undefined;

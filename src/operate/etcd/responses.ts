@@ -79,7 +79,8 @@ export interface EtcdAlarm {
 /** Parses the alarms from the `errors` of a status, or from the `reason` of `/health`. */
 export function parseAlarms(texts: readonly string[]): readonly EtcdAlarm[] {
   return texts.flatMap((text) => {
-    const [, id, type] = /(?:memberID:(\d+) )?\balarm[: ]([A-Z]+)/i.exec(text) ?? [];
+    // Since 3.7, the number of spaces depends on the build.
+    const [, id, type] = /(?:memberID:(\d+) +)?\balarm[: ]([A-Z]+)/i.exec(text) ?? [];
     return type === undefined ? [] : [{ type, memberId: toHexId(id) }];
   });
 }

@@ -49,6 +49,8 @@ export interface CutLink {
 export interface SystemReport {
   /** The system's name, version and cluster id. */
   readonly title: string;
+  /** Remarks that are not problems, such as a check that was skipped. Missing in recordings of earlier releases. */
+  readonly notes?: readonly string[];
   /** Each node's response, in the system's own terms. */
   readonly answers: readonly object[];
 }

@@ -139,8 +139,9 @@ export function renderUpgradeStatus(
   overview: ClusterOverview,
   { columns, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
-  if (isShortScreen || !isUpgrading(overview)) return [];
-  return describeUpgrade(overview).flatMap((text) => wrapToLines(text, columns, 'note'));
+  if (isShortScreen) return [];
+  const notes = [...(isUpgrading(overview) ? describeUpgrade(overview) : []), ...(overview.system?.notes ?? [])];
+  return notes.flatMap((text) => wrapToLines(text, columns, 'note'));
 }
 
 export function renderClusterEvents(
