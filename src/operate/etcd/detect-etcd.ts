@@ -15,6 +15,9 @@ const PROBE_TIMEOUT_MS = 1_000;
 /** etcd's registered port. If no address responds, the port is the only hint that the program is etcd. */
 const ETCD_PORT = '2379';
 
+/** Without `?stale`, Nomad waits five seconds for a leader. */
+const STATUS_PATHS = { Consul: '/v1/status/leader', Nomad: '/v1/status/leader?stale', Vault: '/v1/sys/seal-status' };
+
 /** What Consul, Nomad or Vault reports about itself without a token, and the commands of its CLI that show more. */
 interface HashicorpStatus {
   readonly description: string;
@@ -38,6 +41,7 @@ export async function detectEtcd(
   let grpcUrl: string | undefined;
   const verifyingClient = new MemberClient(tls);
   const hashicorpStatuses = new Map<string, HashicorpStatus>();
+  const refusedUrls = new Set<string>();
   const probes = urls.map(async (url) => {
     const firstResult = await probeVersion(unverifiedClient, url);
     // etcd closes a plain HTTP connection to a TLS port without a response, whereas our own nodes respond.
@@ -45,7 +49,8 @@ export async function detectEtcd(
     const probeResult = needsHttps ? await probeVersion(unverifiedClient, toHttpsUrl(url)) : firstResult;
     // With TLS 1.3, a server that requires a client certificate accepts the connection, and then closes it.
     if (probeResult === 'closed' && tls.cert === undefined) return 'certificate' as const;
-    hasResponse ||= probeResult !== undefined;
+    if (probeResult === 'refused') refusedUrls.add(url);
+    else hasResponse ||= probeResult !== undefined;
     if (probeResult === 'grpc') grpcUrl = url;
     if (probeResult === 'other') {
       const status = await probeHashicorpServer(needsHttps ? toHttpsUrl(url) : url, unverifiedClient, verifyingClient);
@@ -61,7 +66,7 @@ export async function detectEtcd(
   verifyingClient.close();
   if (detected === 'node') return undefined;
   if (detected === undefined && hashicorpStatuses.size > 0)
-    throw createUnsupportedProgramError(urls, hashicorpStatuses);
+    throw createUnsupportedProgramError(urls, hashicorpStatuses, refusedUrls);
   if (detected === undefined && grpcUrl !== undefined)
     throw new RaftError('unreachable', `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`, {
       suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
@@ -78,8 +83,11 @@ export async function detectEtcd(
 function createUnsupportedProgramError(
   urls: readonly string[],
   hashicorpStatuses: ReadonlyMap<string, HashicorpStatus>,
+  refusedUrls: ReadonlySet<string>,
 ): RaftError {
-  const descriptions = urls.map((url) => hashicorpStatuses.get(url)?.description ?? `The state of ${url} is unknown.`);
+  const describeMissing = (url: string) =>
+    refusedUrls.has(url) ? `Nothing listens at ${url}.` : `The state of ${url} is unknown.`;
+  const descriptions = urls.map((url) => hashicorpStatuses.get(url)?.description ?? describeMissing(url));
   return new RaftError('unsupported', `${descriptions.join(' ')} raft does not diagnose this program while it runs.`, {
     suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
   });
@@ -89,7 +97,7 @@ function createUnsupportedProgramError(
  * What responds at an address. `node`: any JSON that is not etcd's, as from our own nodes. `other`: a response that
  * is not JSON. `grpc`: the server speaks only HTTP/2. `closed`: it closed the connection after the request.
  */
-type Responder = 'etcd' | 'node' | 'other' | 'grpc' | 'closed';
+type Responder = 'etcd' | 'node' | 'other' | 'grpc' | 'closed' | 'refused';
 
 /** Identifies the program by `/version`. Returns undefined if nothing responds. */
 async function probeVersion(client: MemberClient, url: string): Promise<Responder | undefined> {
@@ -103,6 +111,7 @@ async function probeVersion(client: MemberClient, url: string): Promise<Responde
     return parsePrometheusText(decodeUtf8(metrics.body)) === undefined ? 'other' : 'etcd';
   }
   if (exchange.code === HTTP2_ONLY_CODE) return 'grpc';
+  if (exchange.code === 'ECONNREFUSED') return 'refused';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
 }
 
@@ -125,7 +134,7 @@ async function probeHashicorpServer(
     description: `${program} at ${url} ${state}.`,
     commands,
   });
-  const statusExchange = await get(program === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
+  const statusExchange = await get(STATUS_PATHS[program]);
   const json = statusExchange.type === 'answered' ? tryParseJsonBytes(statusExchange.body) : undefined;
   const unknownStateText =
     statusExchange.type === 'failed' ? `is in an unknown state: ${statusExchange.reason}` : undefined;
@@ -133,12 +142,11 @@ async function probeHashicorpServer(
     // `json` is the leader's address, or empty without a leader. Even with `-stale`, Consul lists no peers if it has
     // had no leader since it started.
     const consulSubcommand = json === '' ? 'members' : 'operator raft list-peers -stale';
-    const nomadCommands = program === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
-    return buildStatus(
-      unknownStateText ?? describeReportedLeader(json),
-      `consul ${consulSubcommand} -http-addr=${address}`,
-      ...nomadCommands,
-    );
+    const command =
+      program === 'Nomad'
+        ? `nomad operator raft list-peers -stale -address=${address}`
+        : `consul ${consulSubcommand} -http-addr=${address}`;
+    return buildStatus(unknownStateText ?? describeReportedLeader(json), command);
   }
   const formatVaultCommand = (command: string) => `vault ${command} -address=${address}`;
   if (unknownStateText !== undefined) return buildStatus(unknownStateText, formatVaultCommand('status'));
