@@ -10,7 +10,7 @@ import {
   getNodeLabel,
   getNodeLabelById,
 } from '../../operate/health/describe-overview.ts';
-import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
+import type { ClusterOverview, NodeOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
 
@@ -27,7 +27,7 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
       getNodeLabel(node),
-      formatNodeRole(node, overview.leader),
+      hasSplitOff(node, overview) ? 'split off' : formatNodeRole(node, overview.leader),
       node.part ?? '-',
       ...numbers.map((value) => (value === null ? '-' : String(value))),
       node.url,
@@ -38,9 +38,17 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
   const problems = overview.problems.flatMap(renderProblem);
-  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...problems];
+  const notes = overview.system?.notes ?? [];
+  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...notes, ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
+}
+
+/** Whether an etcd member answers, but not as a part of the cluster that is shown. */
+function hasSplitOff({ name }: NodeOverview, { system, problems }: ClusterOverview): boolean {
+  return (
+    system !== undefined && problems.some(({ code, nodes }) => code === 'other-cluster' && nodes.includes(name ?? ''))
+  );
 }
 
 export function rewriteSuggestions(overview: ClusterOverview, rewrite: (text: string) => string): ClusterOverview {

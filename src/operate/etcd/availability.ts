@@ -1,6 +1,7 @@
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { type EtcdMember, type EtcdObservation, isAtQuota, isMemberRunning } from './observation.ts';
+import { findKeepAliveBytes } from './traffic.ts';
 
 /** Which etcd voters take part in writes, as far as is known. */
 export interface Availability {
@@ -22,9 +23,9 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const voterCount = votingMembers.length + observation.unknownPeerCount;
   const quorum = getQuorumSize(voterCount);
   const servingVoters = votingMembers.filter((member) => isServing(member, observation));
-  const disconnectedFollowers = servingVoters.filter(
-    (member) => member.isMissingPeerTraffic && member !== observation.leader,
-  );
+  // If the leader lacks keep-alives too, the cause is not a link between followers.
+  const canJudgeLinks = listUnknownVersions(observation).length === 0 && !observation.leader?.isMissingPeerTraffic;
+  const disconnectedFollowers = canJudgeLinks ? servingVoters.filter((member) => member.isMissingPeerTraffic) : [];
   // Disconnected followers cannot vote for each other, so exclude all but one. If there is only one, exclude it.
   const excludedCount = disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
@@ -37,6 +38,12 @@ export function computeAvailability(observation: EtcdObservation): Availability 
       isMemberRunning(member) ? !servingVoters.includes(member) : isDown(member),
     ),
   };
+}
+
+/** Lists the versions of running members whose keep-alives are not known. With any, no rule counts keep-alives. */
+export function listUnknownVersions({ running }: EtcdObservation): readonly (string | null)[] {
+  const versions = new Set(running.map(({ reported }) => reported.version));
+  return [...versions].filter((version) => findKeepAliveBytes(version) === undefined);
 }
 
 /** Returns whether writes are accepted; `unknown` if that depends on members whose state is unknown. */
@@ -61,7 +68,7 @@ export function classifyEtcdWrites(observation: EtcdObservation): ClusterOvervie
  */
 export function isDown({ probeFailure, isConnected, hasStarted }: EtcdMember): boolean {
   if (!hasStarted || probeFailure?.type === 'silent') return true;
-  return probeFailure?.type === 'refused' && isConnected === false;
+  return (probeFailure?.type === 'refused' || probeFailure?.type === 'foreign') && isConnected === false;
 }
 
 /** Whether a member is connected to its peers although this host gets no response from it. */

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isCertificateProblem } from '../../net/http/tls-problem.ts';
 import type { ProbeFailure } from '../health/observation.ts';
+import { formatStep, type InstallationAdvice } from './installation-advice.ts';
 import type { MemberTlsOptions } from './member-client.ts';
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
@@ -22,9 +23,13 @@ export function diagnoseClientCertificate({ cert, ca }: MemberTlsOptions): strin
 }
 
 /** Suggests a fix if this host rejected a member's certificate. Returns undefined if `failure` has another cause. */
-export function suggestServerCertificateFix(failure: ProbeFailure | undefined, memberName: string): string | undefined {
+export function suggestServerCertificateFix(
+  failure: ProbeFailure | undefined,
+  memberName: string,
+  advice: InstallationAdvice,
+): string | undefined {
   const cause = failure?.denial?.cause;
-  if (cause === 'server-expired') return `Renew the certificate of ${memberName}, which is in its --cert-file.`;
+  if (cause === 'server-expired') return formatStep(memberName, advice.renewCertificates);
   if (!isCertificateProblem(cause)) return undefined;
   return `Compare the certificate in the --cert-file of ${memberName} with its address, and with the authority in --cacert here.`;
 }

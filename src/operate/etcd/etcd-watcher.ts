@@ -1,18 +1,27 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../client/poller.ts';
+import type { InstallationKind } from '../../inspect/systems/etcd/installation.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import type { Validity } from '../../net/tls/validity.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { isDown } from './availability.ts';
 import { diagnoseClientCertificate, suggestServerCertificateFix } from './certificate-problems.ts';
 import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdctl.ts';
 import { collectEtcdEvents } from './events.ts';
+import { getInstallationAdvice } from './installation-advice.ts';
 import { EtcdLogin } from './login.ts';
-import { MemberClient, type MemberTlsOptions } from './member-client.ts';
+import { HANDSHAKE_INTERVAL_MS, MemberClient, type MemberTlsOptions } from './member-client.ts';
 import { buildEtcdObservation, type EtcdObservation, type MemberPollResult } from './observation.ts';
 import { buildEtcdOverview } from './overview.ts';
-import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './poll-member.ts';
+import {
+  CERTIFICATE_REJECTED_REASON,
+  LOGIN_REQUIRED_REASON,
+  needsLogin,
+  pollMember,
+  ROOT_ONLY_REASON,
+} from './poll-member.ts';
 import type { EtcdCredentials } from './requests.ts';
 import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
 
@@ -37,6 +46,8 @@ export interface EtcdTarget {
   /** The etcd user to log in as. Each login appends an entry to the cluster's log. */
   readonly credentials?: EtcdCredentials | undefined;
   readonly etcdctl: EtcdctlOptions;
+  /** Selects the commands in the advice. Default: a service. */
+  readonly installation?: InstallationKind | undefined;
 }
 
 /** Polls an etcd cluster over HTTP. Apart from an optional login, its requests write nothing. */
@@ -45,6 +56,7 @@ export class EtcdWatcher {
   readonly #client: MemberClient;
   /** The latest poll result for each address. */
   readonly #poller = new Poller<MemberPollResult>();
+  readonly #peerCertificates = new Poller<readonly [peerUrl: string, validity: Validity | undefined]>();
   readonly #login: EtcdLogin | undefined;
   /** Incremented whenever the data may have changed. During a `CORRUPT` alarm, polls then refetch its hash. */
   #hashGeneration = 0;
@@ -63,6 +75,7 @@ export class EtcdWatcher {
     if (this.#lastObservation === undefined) await this.#runFirstPoll(waitMs);
     else {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
+      await this.#pollPeerCertificates(0);
       // If a member has just failed, take two more readings, to see which members still hear from it and who leads.
       if (this.#hasNewProblem(this.#lastObservation)) {
         await this.#pollResponsive();
@@ -75,10 +88,19 @@ export class EtcdWatcher {
     const events = collectEtcdEvents(observation, this.#lastObservation);
     this.#recordObservation(observation);
     const leaderForMs = this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs;
-    const { etcdctl } = this.#target;
-    const needsRoot = this.#listSuccessfulPolls().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
-    const overview = buildEtcdOverview(observation, { leaderForMs, events }, (members, command) =>
-      formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
+    const { etcdctl, installation } = this.#target;
+    const needsRoot = this.#listSuccessfulPolls().some(
+      ({ refusal }) => refusal === LOGIN_REQUIRED_REASON || refusal === ROOT_ONLY_REASON,
+    );
+    const overview = buildEtcdOverview(
+      observation,
+      { leaderForMs, events },
+      {
+        etcdctl: (members, command) =>
+          formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
+        advice: getInstallationAdvice(installation),
+        peerCertificates: new Map(this.#peerCertificates.listLastResponses()),
+      },
     );
     const { system } = overview;
     const loginCount = this.#login?.loginCount ?? 0;
@@ -97,7 +119,8 @@ export class EtcdWatcher {
     if (this.#listSuccessfulPolls().length === 0) return;
     // Followers send each other only infrequent keep-alives, so checking their links needs a longer delay.
     const hasSeveralFollowers = this.#buildObservation().running.length > 2;
-    await delay(hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
+    const delayMs = hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS;
+    await Promise.all([delay(delayMs), this.#pollPeerCertificates(delayMs)]);
     await this.#pollResponsive();
     const deadlineAtMs = performance.now() + ELECTION_WAIT_MS;
     while (this.#isElecting() && performance.now() < deadlineAtMs) {
@@ -138,6 +161,19 @@ export class EtcdWatcher {
     this.#poller.retainOnly([...urls, ...advertisedUrls]);
   }
 
+  /** Reads the certificate at the first peer URL that each member announces. */
+  #pollPeerCertificates(waitMs: number): Promise<void> {
+    const urls = this.#buildObservation().members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    const requests = urls
+      .filter((url) => url.startsWith('https://') && URL.canParse(url))
+      .map((url) => ({
+        key: url,
+        initial: [url, undefined] as const,
+        send: async () => [url, await this.#client.fetchPeerCertificate(url, RESPONSE_TIMEOUT_MS)] as const,
+      }));
+    return this.#peerCertificates.poll(requests, { waitMs, freshSinceMs: performance.now() - HANDSHAKE_INTERVAL_MS });
+  }
+
   /** Fetches new metrics from the addresses that responded last time. The others would time out again. */
   async #pollResponsive(): Promise<void> {
     const urls = this.#listSuccessfulPolls().map(({ url }) => url);
@@ -170,7 +206,8 @@ export class EtcdWatcher {
       if (this.#login?.token !== token) result = await pollWithToken(this.#login?.token, 0);
     }
     const isLoginPending = this.#login !== undefined && this.#login.token === undefined;
-    const refusal = isLoginPending && result.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
+    const refusal =
+      isLoginPending && result.refusal === LOGIN_REQUIRED_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
     return { ...result, refusal, answeredAtMs: result.failure === undefined ? Date.now() : previous?.answeredAtMs };
   }
 
@@ -189,7 +226,7 @@ export class EtcdWatcher {
     const rejectedPoll = results.find(({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden');
     if (!hasNoData || rejectedPoll === undefined) return;
     const reason = rejectedPoll.refusal ?? rejectedPoll.failure?.reason ?? '';
-    const { tls = {}, etcdctl } = this.#target;
+    const { tls = {}, etcdctl, installation } = this.#target;
     const certificateProblem = reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
     const fullReason =
       certificateProblem === undefined
@@ -197,7 +234,11 @@ export class EtcdWatcher {
         : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${certificateProblem}`;
     const advice =
       (reason === LOGIN_NEEDS_LEADER_REASON ? 'Start the members that are down, then try again.' : undefined) ??
-      suggestServerCertificateFix(rejectedPoll.failure, stripScheme(rejectedPoll.url)) ??
+      suggestServerCertificateFix(
+        rejectedPoll.failure,
+        stripScheme(rejectedPoll.url),
+        getInstallationAdvice(installation),
+      ) ??
       (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');

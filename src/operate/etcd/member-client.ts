@@ -1,18 +1,19 @@
 import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { checkServerIdentity, connect, type PeerCertificate } from 'node:tls';
+import { urlToHttpOptions } from 'node:url';
 import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { lookUpHost } from '../../net/http/dns-lookup.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
-import type { Validity } from '../../net/tls/validity.ts';
+import { getCertificateValidity, type Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
 /** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
 export type MemberTlsOptions = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
 /** How often TLS connections are reopened: only a handshake shows that a certificate was renewed or expired. */
-const HANDSHAKE_INTERVAL_MS = 60_000;
+export const HANDSHAKE_INTERVAL_MS = 60_000;
 
 interface MemberConnection {
   /** When the sockets were last replaced, on the monotonic clock. */
@@ -64,6 +65,22 @@ export class MemberClient {
   /** Undefined without TLS. */
   getCertificateValidity(url: string): Validity | undefined {
     return this.#connections.get(url)?.validity;
+  }
+
+  /** Reads the certificate at an `https` peer URL from a handshake, and sends no request. Never rejects. */
+  fetchPeerCertificate(url: string, timeoutMs: number): Promise<Validity | undefined> {
+    const { hostname, port } = urlToHttpOptions(new URL(url));
+    return new Promise((resolve) => {
+      // Skip verification: the certificate may have expired, and peers may have an authority of their own.
+      const options = { ...this.#tls, rejectUnauthorized: false, lookup: lookUpHost, timeout: timeoutMs };
+      const socket = connect({ ...options, host: hostname ?? '', port: Number(port ?? 443) }, () => {
+        const certificate = socket.getPeerX509Certificate();
+        resolve(certificate && getCertificateValidity(certificate));
+        socket.end();
+      });
+      for (const event of ['timeout', 'error']) socket.on(event, () => socket.destroy());
+      socket.on('close', () => resolve(undefined));
+    });
   }
 
   close(): void {

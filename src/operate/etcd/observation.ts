@@ -9,7 +9,7 @@ import { classifyNodeState } from '../health/observation.ts';
 import { getGauge, getMetricLabel, type MetricSample, type Metrics, type MetricsReading } from './metrics.ts';
 import type { EtcdAlarm, EtcdStatus, ListedMember } from './responses.ts';
 import { parseAlarms } from './responses.ts';
-import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
+import { findKeepAliveBytes, hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */
 export interface DataHash {
@@ -78,7 +78,7 @@ export interface EtcdMember extends ObservedNode {
   readonly isHeard: boolean | null;
   /** Like `isHeard`, but false instead of null if all peers report that they have no connection to this member. */
   readonly isConnected: boolean | null;
-  /** Whether this member receives nothing from at least one running peer. */
+  /** Whether this member receives fewer keep-alives than its running peers send, if its version is known. */
   readonly isMissingPeerTraffic: boolean;
 }
 
@@ -116,7 +116,7 @@ export interface EtcdObservation {
   readonly splitBrainResults: readonly MemberPollResult[];
   /** Addresses that the user gave, but that do not respond and are not in the member list. */
   readonly unlistedResults: readonly MemberPollResult[];
-  /** Responses from addresses that the user gave, but that belong to other clusters. */
+  /** Responses of other clusters, from addresses that the user gave or that a member announces. */
   readonly otherClusterResults: readonly MemberPollResult[];
 }
 
@@ -124,7 +124,7 @@ export interface EtcdObservation {
 const STALE_TRAFFIC_WINDOW_MS = 10_000;
 
 export function buildEtcdObservation(pollResults: readonly MemberPollResult[], atMs: number): EtcdObservation {
-  const clusterId = pollResults.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
+  const clusterId = chooseClusterId(pollResults);
   const isOtherCluster = ({ status }: MemberPollResult) => status !== undefined && status.clusterId !== clusterId;
   const clusterResults = pollResults.filter((result) => !isOtherCluster(result));
   const { splitBrainResults, memberList } = separateSplitBrain(clusterResults);
@@ -140,7 +140,9 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
   const mainGroup = responders.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectReportedState(id, pollResult)));
-  const members = [...ids].map((id) => buildMember(id, { atMs, leaderId, memberList, clusterResults, responders }));
+  const members = [...ids].map((id) =>
+    buildMember(id, { atMs, leaderId, memberList, pollResults, clusterId, responders }),
+  );
   // Without a member list, unidentified addresses cannot be matched to members, so each is listed by itself.
   const unidentified =
     memberList.length > 0
@@ -170,17 +172,39 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   };
 }
 
+/**
+ * Returns the cluster of the first address that responds. If that address is in the member list of a larger cluster,
+ * as after one member was restored from a backup, returns the larger cluster.
+ */
+function chooseClusterId(pollResults: readonly MemberPollResult[]): string | null {
+  const first = pollResults.find(({ status }) => status !== undefined);
+  const firstMembers = first?.members ?? [];
+  const firstUrls = [
+    first?.url,
+    ...firstMembers.flatMap(({ id, clientUrls }) => (id === first?.status?.id ? clientUrls : [])),
+  ];
+  const larger = pollResults.find(
+    ({ status, members = [] }) =>
+      status !== undefined &&
+      members.length > firstMembers.length &&
+      members.some(({ clientUrls }) => clientUrls.some((url) => firstUrls.includes(url))),
+  );
+  return (larger ?? first)?.status?.clusterId ?? null;
+}
+
 /** What one poll has shown about the cluster as a whole. */
 interface ClusterPoll {
   readonly atMs: number;
   readonly leaderId: string | null;
   readonly memberList: readonly ListedMember[];
-  readonly clusterResults: readonly MemberPollResult[];
+  readonly clusterId: string | null;
+  readonly pollResults: readonly MemberPollResult[];
   /** The results that come from a known member. */
   readonly responders: readonly { readonly id: string; readonly pollResult: MemberPollResult }[];
 }
 
-function buildMember(id: string, { atMs, leaderId, memberList, clusterResults, responders }: ClusterPoll): EtcdMember {
+function buildMember(id: string, poll: ClusterPoll): EtcdMember {
+  const { atMs, leaderId, memberList, pollResults, responders } = poll;
   const listEntry = memberList.find((each) => each.id === id);
   const pollResult = responders.find((each) => each.id === id)?.pollResult;
   const clientUrls = listEntry?.clientUrls ?? [];
@@ -189,14 +213,19 @@ function buildMember(id: string, { atMs, leaderId, memberList, clusterResults, r
     .flatMap((each) => getActivePeerSamples(each.pollResult))
     .filter(({ labels }) => labels.Remote === id);
   const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
-  const failure = pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
-  const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
+  const failure = pollResult === undefined ? classifyMissingMember(clientUrls, poll, hasStarted) : undefined;
+  const answeredAtMs = (pollResult ?? pollResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
   const peerReadings = responders.filter((each) => each.id !== id).map((each) => each.pollResult.readings);
   const heardByEachPeer = peerReadings.map((readings) => hasHeardFromPeer(readings, id, leaderId));
   const isHeardPerMetrics = heardByEachPeer.includes(true) || (heardByEachPeer.includes(false) ? false : null);
   const isRecentlyGone =
-    pollResult === undefined && answeredAtMs !== undefined && atMs - answeredAtMs < STALE_TRAFFIC_WINDOW_MS;
+    pollResult === undefined &&
+    failure?.type !== 'foreign' &&
+    answeredAtMs !== undefined &&
+    atMs - answeredAtMs < STALE_TRAFFIC_WINDOW_MS;
   const isHeard = isHeardPerMetrics === true && isRecentlyGone ? null : isHeardPerMetrics;
+  const reported = pollResult === undefined ? null : collectReportedState(id, pollResult);
+  const keepAliveBytes = findKeepAliveBytes(reported?.version ?? null) ?? 0;
   return {
     id,
     name: listEntry?.name || stripScheme(url),
@@ -207,7 +236,7 @@ function buildMember(id: string, { atMs, leaderId, memberList, clusterResults, r
     answeredAtMs,
     probeFailure: failure,
     clock: pollResult?.clock,
-    reported: pollResult === undefined ? null : collectReportedState(id, pollResult),
+    reported,
     pollResult,
     isLearner:
       listEntry?.isLearner ??
@@ -219,7 +248,8 @@ function buildMember(id: string, { atMs, leaderId, memberList, clusterResults, r
     isHeard,
     isConnected:
       isHeard ?? (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
-    isMissingPeerTraffic: pollResult !== undefined && isMissingKeepAlives(pollResult.readings, peerReadings),
+    isMissingPeerTraffic:
+      pollResult !== undefined && isMissingKeepAlives(pollResult.readings, peerReadings, keepAliveBytes),
   };
 }
 
@@ -316,7 +346,7 @@ function hasLostLeadership(
 /** Returns why a listed member did not respond. */
 function classifyMissingMember(
   clientUrls: readonly string[],
-  pollResults: readonly MemberPollResult[],
+  { pollResults, clusterId }: ClusterPoll,
   hasStarted: boolean,
 ): ProbeFailure {
   if (!hasStarted) return { type: 'stopped', reason: 'it was added, but has never started' };
@@ -324,9 +354,12 @@ function classifyMissingMember(
   const failure = resultsAtUrls.find((pollResult) => pollResult.failure !== undefined)?.failure;
   if (failure !== undefined) return failure;
   const [otherMemberResult] = resultsAtUrls;
+  const { url = '', status } = otherMemberResult ?? {};
+  if (status !== undefined && status.clusterId !== clusterId)
+    return { type: 'foreign', reason: `cluster ${status.clusterId} answers at ${stripScheme(url)}` };
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (otherMemberResult !== undefined)
-    return { type: 'stranger', reason: `another member answers at its address ${stripScheme(otherMemberResult.url)}` };
+    return { type: 'stranger', reason: `another member answers at its address ${stripScheme(url)}` };
   return { type: 'unresolved', reason: 'it announces no address for clients' };
 }
 

@@ -1,7 +1,13 @@
 // Converts an observation of etcd into the overview that our own clusters use. Fields that etcd lacks are null.
 
 import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from './availability.ts';
+import {
+  classifyEtcdWrites,
+  computeAvailability,
+  isDown,
+  isUpButUnreachable,
+  listUnknownVersions,
+} from './availability.ts';
 import { diagnoseEtcd } from './diagnose.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
 import { type EtcdMember, type EtcdObservation, getLatestMetrics, isMemberRunning } from './observation.ts';
@@ -11,7 +17,7 @@ import { computeFsyncHistogram, findMedianRoundTripBucket } from './rules/perfor
 export function buildEtcdOverview(
   observation: EtcdObservation,
   { leaderForMs, events }: Pick<ClusterOverview, 'leaderForMs' | 'events'>,
-  etcdctl: EtcdRuleContext['etcdctl'],
+  context: Omit<EtcdRuleContext, 'diagnosed'>,
 ): ClusterOverview {
   const { atMs, leader, hasLeader, members, running } = observation;
   const writes = classifyEtcdWrites(observation);
@@ -23,6 +29,7 @@ export function buildEtcdOverview(
     atMs,
     system: {
       title: formatTitle(observation),
+      notes: describeSkippedChecks(observation),
       answers: running.map(({ name, url, reported, pollResult }) => ({
         name,
         url,
@@ -42,11 +49,17 @@ export function buildEtcdOverview(
     configuration: null,
     // Feature levels exist only in our own clusters.
     upgrade: { level: null, levelMax: null, heldBackBy: [] },
-    problems: diagnoseEtcd(observation, etcdctl),
+    problems: diagnoseEtcd(observation, context),
     events,
     // Left empty: a caller that polls repeatedly derives the history from the commit indexes.
     history: { writesPerSecond: [], commitP99Ms: [] },
   };
+}
+
+function describeSkippedChecks(observation: EtcdObservation): readonly string[] {
+  const versions = listUnknownVersions(observation).map((version) => version ?? 'without a version');
+  if (versions.length === 0 || observation.members.length < 3) return [];
+  return [`The links between followers were not checked: raft does not know etcd ${versions.join(', ')}.`];
 }
 
 function formatTitle({ clusterId, members, running }: EtcdObservation): string {

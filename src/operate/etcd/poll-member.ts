@@ -76,13 +76,17 @@ export async function pollMember(
 
 /** Whether the member withholds its status until a (new) login. False without a leader, as a login would fail. */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
-  const isLoginRequired = refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
+  const isLoginRequired =
+    refusal === INVALID_TOKEN_REASON || (refusal === LOGIN_REQUIRED_REASON && token === undefined);
   return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
 }
 
 export const CERTIFICATE_REJECTED_REASON = 'it does not accept this certificate';
 
 const INVALID_TOKEN_REASON = 'the login has ended';
+export const LOGIN_REQUIRED_REASON = 'it tells its status only after a login (--user NAME)';
+
+/** Since 3.5.32 and 3.6.12, etcd tells its status to any user. */
 export const ROOT_ONLY_REASON = 'it tells its status only to root (--user root)';
 
 function parseBodyIfOk<T>(exchange: ExchangeResult, parse: (body: Uint8Array) => T): T | undefined {
@@ -146,7 +150,8 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
 function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
   const text = decodeUtf8(exchange.body).slice(0, 500);
   if (/invalid auth token/.test(text)) return INVALID_TOKEN_REASON;
-  if (/user name|user not found|permission denied/.test(text)) return ROOT_ONLY_REASON;
+  if (/user name|user not found/.test(text)) return LOGIN_REQUIRED_REASON;
+  if (/permission denied/.test(text)) return ROOT_ONLY_REASON;
   if (/CommonName/.test(text)) return 'it does not tell its status to a certificate with a common name';
   if (/bad certificate|tls:/.test(text)) return 'its own certificate does not allow it to forward requests';
   return `its answer is ${exchange.status} at ${stripScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;

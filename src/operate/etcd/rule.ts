@@ -1,5 +1,8 @@
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { Validity } from '../../net/tls/validity.ts';
 import type { Finding } from '../health/finding.ts';
 import type { ObservedNode } from '../health/observation.ts';
+import { formatStep, type InstallationAdvice } from './installation-advice.ts';
 import type { EtcdMember, EtcdObservation, RunningMember } from './observation.ts';
 
 export interface EtcdRuleContext {
@@ -7,6 +10,9 @@ export interface EtcdRuleContext {
   readonly diagnosed: ReadonlySet<ObservedNode>;
   /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
+  readonly advice: InstallationAdvice;
+  /** The certificates that members present to their peers, by peer URL. */
+  readonly peerCertificates: ReadonlyMap<string, Validity | undefined>;
 }
 
 /** Finds one kind of problem in an observation of an etcd cluster. */
@@ -22,4 +28,19 @@ export function pickCommandTarget(observation: EtcdObservation): readonly EtcdMe
   return listRunningLeaderLast(observation)
     .filter(({ isLearner }) => !isLearner)
     .slice(-1);
+}
+
+/** Suggests how to replace a stopped member with an empty one. `via` is the member that receives the commands. */
+export function suggestReplacement(
+  { id, name, peerUrls }: EtcdMember,
+  via: readonly EtcdMember[],
+  { etcdctl, advice }: EtcdRuleContext,
+): readonly string[] {
+  const addCommand = `member add ${quoteShellArg(name)} --peer-urls=${quoteShellArg(peerUrls.join(','))}`;
+  return [
+    etcdctl(via, `member remove ${id}`),
+    formatStep(name, 'move the data directory away, and keep it.'),
+    ...(advice.addsMembers ? [] : [etcdctl(via, addCommand)]),
+    formatStep(name, advice.join),
+  ];
 }

@@ -6,9 +6,18 @@ import { getGauge, type MetricsReading } from './metrics.ts';
 /** Long enough for several heartbeats, which are sent ten times a second by default. */
 const HEARTBEAT_WINDOW_MS = 900;
 
-/** etcd sends a 30-byte keep-alive on each peer connection at this interval, regardless of other traffic. */
+/** etcd sends a keep-alive on each peer connection at this interval, regardless of other traffic. */
 const KEEP_ALIVE_INTERVAL_MS = 5_000 / 3;
-const KEEP_ALIVE_BYTES = 30;
+
+/**
+ * The bytes that a member counts for one keep-alive, by its minor version; more if the sender is older. No metric
+ * counts keep-alives or names their sender, so a version that is missing here cannot be judged.
+ */
+const KEEP_ALIVE_BYTES: Readonly<Record<string, number>> = { '3.4': 30, '3.5': 30, '3.6': 20, '3.7': 2 };
+
+export function findKeepAliveBytes(version: string | null): number | undefined {
+  return KEEP_ALIVE_BYTES[/^\d+\.\d+/.exec(version ?? '')?.[0] ?? ''];
+}
 
 /** A member receives from each peer on two connections. */
 const CONNECTIONS_PER_PEER = 2;
@@ -47,6 +56,7 @@ export function hasHeardFromPeer(
 export function isMissingKeepAlives(
   readings: readonly MetricsReading[],
   peerReadings: readonly (readonly MetricsReading[])[],
+  keepAliveBytes: number,
 ): boolean {
   // etcd counts all keep-alives under the peer id `0`.
   const received = measureReceivedBytes(readings, '0', KEEP_ALIVE_WINDOW_MS - JITTER_MS);
@@ -55,7 +65,7 @@ export function isMissingKeepAlives(
     (received.now.atMs - received.before.atMs - JITTER_MS) / KEEP_ALIVE_INTERVAL_MS,
   );
   // Expect one keep-alive per connection and interval, and tolerate the loss of one.
-  return received.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS_PER_PEER * peerReadings.length * keepAliveIntervals - 1);
+  return received.bytes < keepAliveBytes * (CONNECTIONS_PER_PEER * peerReadings.length * keepAliveIntervals - 1);
 }
 
 /** Whether not even keep-alives reach a member. False if unknown. */

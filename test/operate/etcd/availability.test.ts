@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
+import { getInstallationAdvice } from '../../../src/operate/etcd/installation-advice.ts';
 import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import type { EtcdStatus } from '../../../src/operate/etcd/responses.ts';
+import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 const MEMBERS = NAMES.map((name) => {
@@ -63,13 +66,13 @@ function fails(name: string, type: 'refused' | 'silent' | 'unreachable'): Member
 
 function verdict(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { writes, leader, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, () => 'etcdctl');
+  const { writes, leader, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, CONTEXT);
   return { writes, leader, codes: problems.map(({ code }) => code) };
 }
 
 function tolerated(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { toleratedFailures, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, () => 'etcdctl');
+  const { toleratedFailures, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, CONTEXT);
   return [toleratedFailures, ...problems.map(({ message }) => message)];
 }
 
@@ -221,11 +224,7 @@ it('a given address that fails is reported, unless it may be that of a missing m
 });
 
 function advice(...answers: readonly MemberPollResult[]): string {
-  const { problems } = buildEtcdOverview(
-    buildEtcdObservation(answers, 0),
-    { leaderForMs: null, events: [] },
-    () => 'etcdctl',
-  );
+  const { problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, CONTEXT);
   return problems.flatMap(({ suggestions }) => suggestions).join('\n');
 }
 
@@ -305,5 +304,53 @@ describe('a follower that misses another one', () => {
 
   it('is named if the leader can', () => {
     expect(tolerated(...withLeaderConnectedTo(NAMES))[1]).toContain('m2 gets nothing');
+  });
+});
+
+describe('with m1 and m2 alone', () => {
+  const others = [runs('m1', 'm1', ['m2'], { hears: ['m2'] }), runs('m2', 'm1', ['m1'], { hears: ['m1'] })];
+  const diagnose = (answers: readonly MemberPollResult[], context = {}) =>
+    buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, { ...CONTEXT, ...context });
+  const m3 = runs('m3', 'm3', []);
+  const restored = { ...m3, members: MEMBERS.slice(2), status: m3.status && { ...m3.status, clusterId: 'd' } };
+
+  it.each([
+    ['first', [restored, ...others]],
+    ['last', [...others, restored]],
+  ])('a member that was restored by itself has split off, if its address is the %s', (_, answers) => {
+    expect(tolerated(...answers)).toEqual([
+      0,
+      expect.stringMatching(/^The cluster has split: cluster d answers at m3:2379/),
+    ]);
+    expect(renderClusterStatus(diagnose(answers))).toMatch(/^m3 +split off/m);
+  });
+
+  it('another cluster at the address of a member that the leader hears is not a split', () => {
+    const leader = runs('m1', 'm1', NAMES, { hears: ['m2', 'm3'] });
+    expect(verdict(leader, ...others.slice(1), restored).codes).toEqual(['out-of-reach']);
+  });
+
+  it.each([
+    [-1, 'certificate-refused'],
+    [1, 'node-paused'],
+  ])('a silent member whose peer certificate ends at %i is %s', (endsMs, code) => {
+    const peerCertificates = new Map([['http://m3:2380', { startsMs: -9, endsMs }]]);
+    expect(diagnose([...others, fails('m3', 'silent')], { peerCertificates }).problems).toMatchObject([{ code }]);
+  });
+
+  it('an expired peer certificate is reported while its connections last', () => {
+    const peerCertificates = new Map([['http://m2:2380', { startsMs: -9, endsMs: -1 }]]);
+    const { problems } = diagnose([...others, fails('m3', 'refused')], { peerCertificates });
+    expect(problems[1]?.message).toBe('The peer certificate of m2 expired on 1969-12-31.');
+  });
+
+  it.each([
+    ['kubeadm', 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/ && '],
+    ['k3s', 'systemctl restart k3s'],
+    ['rke2', 'systemctl restart rke2-server'],
+    ['openshift', 'oc describe co etcd'],
+  ] as const)('%s starts a member in its own way', (kind, command) => {
+    const { problems } = diagnose([...others, fails('m3', 'refused')], { advice: getInstallationAdvice(kind) });
+    expect(problems[0]?.suggestions[0]).toContain(command);
   });
 });

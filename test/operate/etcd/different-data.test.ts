@@ -4,6 +4,7 @@ import { buildEtcdObservation, type DataHash } from '../../../src/operate/etcd/o
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
+import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 
@@ -18,11 +19,7 @@ function saidAbout(hashes: readonly DataHash[]): string | undefined {
     const status = { id: name, clusterId: 'c', version: '3.5.30', leaderId: 'm3', ...index, ...rest };
     return { url: `http://${name}:2379`, status, members, readings: [], hash: hashes[i] };
   });
-  const overview = buildEtcdOverview(
-    buildEtcdObservation(answers, 0),
-    { leaderForMs: null, events: [] },
-    () => 'etcdctl',
-  );
+  const overview = buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, CONTEXT);
   return overview.problems.find(({ code }) => code === 'states-differ')?.message;
 }
 

@@ -90,7 +90,7 @@ describe('watching etcd', () => {
     const { url } = await memberServer({ hasLogin: true });
     await expect(watcherOf({ urls: [url] }).poll(3_000)).rejects.toMatchObject({
       code: 'not-permitted',
-      message: `The state of this etcd is not known. ${url}: it tells its status only to root (--user root).`,
+      message: `The state of this etcd is not known. ${url}: it tells its status only after a login (--user NAME).`,
     });
   });
 });
@@ -120,7 +120,7 @@ it.each([
   const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, flagsFromEnvironment: variables } });
   onTestFinished(() => watcher.close());
   const { problems, system } = await watcher.poll(3_000);
-  expect(system?.title).toBe('etcd, from its metrics: it tells its status only to root (--user root)');
+  expect(system?.title).toBe('etcd, from its metrics: it tells its status only after a login (--user NAME)');
   expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });
 
@@ -146,6 +146,8 @@ describe('an address of another program', () => {
   it.each([
     [/^Consul at \S+ names c1:8300 /, 'consul operator raft list-peers -stale', consul('c1:8300')],
     [/^Consul at \S+ knows no leader/, 'consul members', consul('')],
+    [/^Nomad at \S+ names n3:4647 /, 'nomad operator raft list-peers -stale', { '/v1/status/leader?stale': 'n3:4647' }],
+    [/^Nomad at \S+ knows no leader/, 'nomad operator raft list-peers -stale', { '/v1/status/leader?stale': '' }],
     [/^Vault at \S+ names http:..v1:8200 /, 'vault operator raft list-peers', vault({})],
     [/is sealed/, 'vault operator unseal', vault({ sealed: true })],
     [/is sealed/, 'vault status', vault({ sealed: true, type: 'awskms' })],

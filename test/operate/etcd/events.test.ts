@@ -4,6 +4,7 @@ import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { reconstructPeriods } from '../../../src/operate/monitor/timeline/timeline.ts';
+import { CONTEXT } from './rule-context.ts';
 
 /** One member that started at 1 s, and leads or does not. */
 function seenAt(atMs: number, leaderId: string | null) {
@@ -23,7 +24,7 @@ it('a new leader has its term, and no member has lost one because it started', (
     { atMs: 90_000, node: 'm1', type: 'role', term: 7, message: 'became leader in term 7' },
     { atMs: 1_000, node: 'm1', type: 'started' },
   ]);
-  const overview = buildEtcdOverview(now, { leaderForMs: 0, events }, () => 'etcdctl');
+  const overview = buildEtcdOverview(now, { leaderForMs: 0, events }, CONTEXT);
   const periods = overview.nodes.flatMap((node) => reconstructPeriods(node, overview));
   expect(periods.map(({ phase }) => phase)).not.toContain('no-contact');
 });

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -7,6 +8,19 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+it('an expired peer certificate is read without a request', async () => {
+  const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
+  const file = await authority.issueFile('m1', { name: 'm1', role: 'peer', hosts: ['127.0.0.1'], days: -2 });
+  const pem = readFileSync(file);
+  const onRequest = vi.fn();
+  const server = createServer({ cert: pem, key: pem, requestCert: true }, onRequest);
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect((await new MemberClient().fetchPeerCertificate(url, 10_000))?.endsMs).toBeLessThan(Date.now());
+  expect(onRequest).not.toHaveBeenCalled();
+});
 
 it('a renewed certificate is seen after a minute', async () => {
   const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { recordedOverview } from './recordings.ts';
 
 const HEALTHY = ['accepted', 1, []] as const;
@@ -35,6 +36,17 @@ const EXPECTED: Readonly<Record<string, readonly [string, number, readonly strin
   ],
   'slow-disk-follower': ['accepted', 1, ['slow-disk: The disk of m1 is slow: a write takes 128 to 256 ms.']],
   'slow-disk-leader': ['accepted', 1, ['slow-disk: The disk of m3, the leader, is slow: a write takes 128 to 256 ms.']],
+  '3.6-healthy-idle': HEALTHY,
+  '3.6-healthy-writes': HEALTHY,
+  '3.6-followers-cut': ['accepted', 0, ['partition: m1 and m3 get nothing from each other.']],
+  '3.6-follower-down': ['accepted', 0, ['node-down: m2 does not answer']],
+  '3.6-nospace-freed': ['refused', 0, ['state-full: Writes are still refused, although m1 has space again.']],
+  '3.7-healthy-idle': HEALTHY,
+  '3.7-healthy-writes': HEALTHY,
+  '3.7-followers-cut': ['accepted', 0, ['partition: m2 and m3 get nothing from each other.']],
+  '3.7-follower-down': ['accepted', 0, ['node-down: m1 does not answer']],
+  '3.7-nospace-freed': ['refused', 0, ['state-full: Writes are still refused, although m2 has space again.']],
+  'mixed-3.6-3.7-healthy': ['accepted', 1, ['versions-differ: The members run different versions']],
   learner: ['accepted', 1, ['learner-ready: m4 has caught up, but does not vote yet.']],
   'learner-not-started': [
     'accepted',
@@ -65,6 +77,26 @@ describe('a recorded cluster of etcd', () => {
   });
 });
 
+describe('keep-alives', () => {
+  it.each(['3.6', '3.7'])('of %s show a cut in the first two readings', async (version) => {
+    const countProblems = async (name: string) =>
+      (await recordedOverview(`${version}-${name}`, { moments: ['a', 'b'] })).problems.length;
+    expect([await countProblems('healthy-idle'), await countProblems('followers-cut')]).toEqual([0, 1]);
+  });
+
+  it('are not counted if one member has an unknown version, and the report says so', async () => {
+    const edit = (text: string) => text.replace('"version": "3.7.1"', '"version": "3.8.0"');
+    const overview = await recordedOverview('3.7-followers-cut', { edit });
+    expect(overview.problems.map(({ code }) => code)).toEqual(['versions-differ']);
+    expect(renderClusterStatus(overview)).toContain('were not checked: raft does not know etcd 3.8.0.');
+  });
+
+  it('prove nothing if they are smaller than expected at the leader too', async () => {
+    const edit = (text: string) => text.replaceAll('3.7.1', '3.6.14');
+    expect((await recordedOverview('3.7-healthy-idle', { edit })).problems).toEqual([]);
+  });
+});
+
 describe('the commands for a recorded cluster', () => {
   const commandsFor = async (situation: string) =>
     (await recordedOverview(situation)).problems[0]?.suggestions.filter((text) => text.startsWith('etcdctl'));
@@ -73,7 +105,7 @@ describe('the commands for a recorded cluster', () => {
 
   it('free a full database in this order, the leader last', async () => {
     expect(await commandsFor('nospace')).toEqual([
-      `${at(1)} compact --physical 151`,
+      `${at(1)} snapshot save etcd-$(date +%Y%m%d-%H%M%S).db && ${at(1)} compact --physical 151   # saves a backup, then deletes the history of all keys`,
       `${at(1, 2, 3)} defrag`,
       `${at(3)} alarm disarm`,
     ]);

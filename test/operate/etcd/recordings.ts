@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
 import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
@@ -8,6 +10,7 @@ import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import type { MemberRequest } from '../../../src/operate/etcd/requests.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { CONTEXT } from './rule-context.ts';
 
 const DIRECTORY = join(import.meta.dirname, '../../fixtures/etcd-live');
 
@@ -23,45 +26,58 @@ interface RecordedMember {
   }[];
 }
 
+interface Replay {
+  readonly moments?: readonly string[];
+  /** Changes the text of each file. */
+  readonly edit?: (text: string) => string;
+}
+
 /** The overview of a recorded cluster, from the recordings of one situation in the order of their time. */
-export async function recordedOverview(situation: string): Promise<ClusterOverview> {
+export async function recordedOverview(
+  situation: string,
+  { moments = ['before', 'a', 'b', 'c'], edit = (text) => text }: Replay = {},
+): Promise<ClusterOverview> {
+  const read = (name: string) => edit(readRecording(join(DIRECTORY, situation, name)));
   const answers = new Map<string, MemberPollResult>();
   let atMs = 0;
-  for (const moment of ['before', 'a', 'b']) {
-    const metrics = metricsAt(situation, moment);
+  using clock = vi.spyOn(performance, 'now');
+  for (const moment of moments) {
+    const metrics = splitMetrics(read(`${moment}.metrics.txt`));
     // Before the fault, only metrics were recorded.
-    const file = join(DIRECTORY, situation, `${moment}.json`);
-    const members = existsSync(file) ? membersIn(file) : metrics.size > 0 ? membersAt(situation, 'a') : [];
+    const members: RecordedMember[] = JSON.parse(read(`${moment}.json`) || (metrics.size > 0 ? read('a.json') : '[]'));
     for (const member of members) {
       atMs = 1000 * member.at;
-      const client = clientOf(member, metrics.get(member.member));
+      clock.mockReturnValue(metrics.get(member.member)?.atMs ?? atMs);
+      const client = clientOf(member, metrics.get(member.member)?.text);
       const options = { timeoutMs: 1_000, metricsMaxAgeMs: 0, hashGeneration: 0 };
       answers.set(member.url, await pollMember(client, member.url, answers.get(member.url), options));
     }
   }
-  const past = { leaderForMs: null, events: [] };
-  return buildEtcdOverview(buildEtcdObservation([...answers.values()], atMs), past, (members, command) =>
-    formatEtcdctlCommand({ flags: {}, flagsFromEnvironment: [] }, members, command),
+  return buildEtcdOverview(
+    buildEtcdObservation([...answers.values()], atMs),
+    { leaderForMs: null, events: [] },
+    {
+      ...CONTEXT,
+      etcdctl: (members, command) => formatEtcdctlCommand({ flags: {}, flagsFromEnvironment: [] }, members, command),
+    },
   );
 }
 
-function membersAt(situation: string, moment: string): readonly RecordedMember[] {
-  return membersIn(join(DIRECTORY, situation, `${moment}.json`));
-}
-
-function membersIn(file: string): readonly RecordedMember[] {
-  return JSON.parse(readFileSync(file, 'utf8'));
+/** Empty if the file does not exist. */
+function readRecording(file: string): string {
+  if (existsSync(`${file}.gz`)) return gunzipSync(readFileSync(`${file}.gz`)).toString();
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
 }
 
 /** `/metrics` by the names of the members. */
-function metricsAt(situation: string, moment: string): ReadonlyMap<string, string> {
-  const file = join(DIRECTORY, situation, `${moment}.metrics.txt`);
-  const parts = existsSync(file)
-    ? readFileSync(file, 'utf8')
-        .split(/^# member /m)
-        .slice(1)
-    : [];
-  return new Map(parts.map((part) => [part.slice(0, part.indexOf(' ')), part.slice(part.indexOf('\n') + 1)]));
+function splitMetrics(all: string): ReadonlyMap<string, { readonly atMs: number; readonly text: string }> {
+  const parts = all.split(/^# member /m).slice(1);
+  return new Map(
+    parts.map((text) => {
+      const [name = '', , seconds] = text.split(/\s/, 3);
+      return [name, { atMs: 1000 * Number(seconds), text }];
+    }),
+  );
 }
 
 function clientOf({ answers }: RecordedMember, metrics: string | undefined) {

@@ -9,10 +9,17 @@ import {
   suggestForFailure,
   suggestNetworkChecks,
 } from '../../health/finding.ts';
-import { classifyEtcdWrites, computeAvailability, isUpButUnreachable } from '../availability.ts';
+import {
+  classifyEtcdWrites,
+  computeAvailability,
+  isDown,
+  isUpButUnreachable,
+  listUnknownVersions,
+} from '../availability.ts';
 import { suggestServerCertificateFix } from '../certificate-problems.ts';
+import { formatStep, type InstallationAdvice } from '../installation-advice.ts';
 import { type EtcdMember, type EtcdObservation, getActivePeerSamples, isMemberRunning } from '../observation.ts';
-import { type EtcdRule, pickCommandTarget } from '../rule.ts';
+import { type EtcdRule, type EtcdRuleContext, pickCommandTarget, suggestReplacement } from '../rule.ts';
 import { hasNoPeerTraffic } from '../traffic.ts';
 
 const COMPARE_DATA_SUGGESTION =
@@ -23,8 +30,28 @@ const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses
 const STARTUP_WAIT_SUGGESTION =
   'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.';
 
-/** Reports the endpoints that belong to another cluster. All other rules look at one cluster only. */
-export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
+/** Reports members at whose address another cluster answers, and that their peers have lost. */
+export const findMembersInOtherClusters: EtcdRule = (observation, context) =>
+  observation.members
+    .filter((member) => member.probeFailure?.type === 'foreign' && isDown(member))
+    .map((member) => ({
+      code: 'other-cluster',
+      nodes: [member],
+      message: `The cluster has split: ${member.probeFailure?.reason}, the address of ${member.name}, as after a restore of one member. Writes to it do not reach ${formatNodeNames(observation.running)}.`,
+      suggestions: [
+        `To keep the data of ${member.name}, stop the other members and restore them too. To keep theirs:`,
+        formatStep(member.name, context.advice.stop),
+        // A change of members needs a leader.
+        ...(observation.hasLeader ? suggestReplacement(member, pickCommandTarget(observation), context) : []),
+      ],
+    }));
+
+/** Reports the endpoints that belong to an unrelated cluster. All other rules look at one cluster only. */
+export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults: results, members, clusterId }) => {
+  const atMemberUrls = results.filter(({ url }) => members.some(({ clientUrls }) => clientUrls.includes(url)));
+  const otherClusterResults = results.filter(
+    ({ status }) => !atMemberUrls.some((each) => each.status?.id === status?.id),
+  );
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
   const ids = [...new Set(otherClusterResults.map(({ status }) => status?.clusterId))].join(', ');
@@ -49,7 +76,7 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, running }) => {
   return [{ code: 'other-cluster', nodes, message, suggestions }];
 };
 
-export const findLostEtcdQuorum: EtcdRule = (observation) => {
+export const findLostEtcdQuorum: EtcdRule = (observation, context) => {
   const { members, running, alarms } = observation;
   const { voterCount, quorum, servingVoters } = computeAvailability(observation);
   const missing = members.filter(
@@ -65,7 +92,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     const suggestions = [
       MORE_ENDPOINTS_SUGGESTION,
       ...suggestForFailure(missing, ['silent'], () => [STARTUP_WAIT_SUGGESTION]),
-      ...suggestMemberRestarts(missing),
+      ...suggestMemberRestarts(missing, context),
       COMPARE_DATA_SUGGESTION,
     ];
     return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
@@ -78,7 +105,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
   const suggestions = [
     ...(isOutageCertain ? [] : ['Run this command on the machine of a member that does not answer here.']),
-    ...suggestMemberRestarts(missing),
+    ...suggestMemberRestarts(missing, context),
     ...suggestUpgradeCrashFix(observation),
     ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
       ? [COMPARE_DATA_SUGGESTION]
@@ -105,12 +132,12 @@ function suggestUpgradeCrashFix({ running }: EtcdObservation): readonly string[]
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export const findMissingMembers: EtcdRule = (observation, { diagnosed }) => {
+export const findMissingMembers: EtcdRule = (observation, context) => {
   const { members, leader } = observation;
   return members
-    .filter((member) => !isMemberRunning(member) && member.hasStarted && !diagnosed.has(member))
+    .filter((member) => !isMemberRunning(member) && member.hasStarted && !context.diagnosed.has(member))
     .map((member): Finding => {
-      if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader);
+      if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader, context.advice);
       const reason = describeProbeFailure([member]);
       const isUnresponsive = member.probeFailure?.type === 'silent';
       // If the other members have no connection to this member either, the fault is not on this host.
@@ -122,33 +149,37 @@ export const findMissingMembers: EtcdRule = (observation, { diagnosed }) => {
         code: isUnresponsive ? 'node-paused' : 'node-down',
         nodes: [member],
         message: `${subject} ${reason}${peersNote}.${leaderNote}`,
-        suggestions: suggestMemberRestarts([member]),
+        suggestions: suggestMemberRestarts([member], context),
       };
     });
 };
 
-function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding {
+function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean, advice: InstallationAdvice): Finding {
   const subject = isLeader ? `the leader ${member.name}` : member.name;
   const message = `This machine gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
   const suggestion =
-    suggestServerCertificateFix(member.probeFailure, member.name) ??
+    suggestServerCertificateFix(member.probeFailure, member.name, advice) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
   return { code: 'out-of-reach', nodes: [member], message, suggestions: [suggestion] };
 }
 
-/** Suggests no start command, because this program does not know how etcd is started. */
-function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly string[] {
+/** Leaves out members for which an earlier rule has found a cause that a restart would not fix. */
+function suggestMemberRestarts(
+  members: readonly EtcdMember[],
+  { advice, diagnosed }: EtcdRuleContext,
+): readonly string[] {
+  const missing = members.filter((member) => !diagnosed.has(member));
   return [
     ...suggestForFailure(missing, ['silent'], (names) => [
-      `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${names}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
+      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on the machine of ${names}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
     ]),
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
-      `Start ${names} again.`,
-      'raft log verify DIR   # with its data directory, if it ends again: finds damage',
+      formatStep(names, advice.start),
+      `raft log verify ${advice.dataDirectory}   # there, if it exits again: finds damage in its data directory`,
     ]),
     ...suggestNetworkChecks(missing),
-    ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? []),
+    ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name, advice) ?? []),
   ];
 }
 
@@ -214,8 +245,10 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
   if (hasLeader || leader !== null || runningVoters.length < computeAvailability(observation).quorum) return [];
   const peerTests = suggestTwoWayPeerTest(runningVoters[0], runningVoters[1]);
   // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
+  const knowsKeepAlives = listUnknownVersions(observation).length === 0;
   const areDisconnected = runningVoters.every(
-    ({ isConnected, pollResult }) => isConnected === false || hasNoPeerTraffic(pollResult.readings),
+    ({ isConnected, pollResult }) =>
+      isConnected === false || (knowsKeepAlives && hasNoPeerTraffic(pollResult.readings)),
   );
   if (runningVoters.length > 1 && areDisconnected) {
     const message = `Writes are not possible: ${formatNodeNames(runningVoters)} run, but get nothing from each other.`;

@@ -1,6 +1,7 @@
 // Health rules for etcd's backend database: the space quota, fragmentation, and data that differs between members.
 
 import { formatNodeNames } from '../../health/finding.ts';
+import { formatStep } from '../installation-advice.ts';
 import { getGauge } from '../metrics.ts';
 import {
   type EtcdMember,
@@ -10,13 +11,22 @@ import {
   isMemberRunning,
   type RunningMember,
 } from '../observation.ts';
-import { type EtcdRule, type EtcdRuleContext, listRunningLeaderLast, pickCommandTarget } from '../rule.ts';
+import {
+  type EtcdRule,
+  type EtcdRuleContext,
+  listRunningLeaderLast,
+  pickCommandTarget,
+  suggestReplacement,
+} from '../rule.ts';
 
 /** Fraction of the quota at which a database is reported as nearly full. */
 const QUOTA_WARNING_RATIO = 0.8;
 
 /** Least reclaimable space that justifies a defragmentation, which briefly blocks a member. */
 const DEFRAG_BYTES_MIN = 100e6;
+
+/** The name contains the time, so that a repeated command does not overwrite an earlier backup. */
+const SAVE_BACKUP_COMMAND = 'snapshot save etcd-$(date +%Y%m%d-%H%M%S).db';
 
 /** Reports a `NOSPACE` alarm. One member that runs out of space stops writes on all members. */
 export const findFullDatabases: EtcdRule = (observation, context) => {
@@ -39,7 +49,7 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   const suggestions = [
     ...suggestCompactAndDefrag(observation, alarmedMembers, context),
     disarmSuggestion,
-    LARGER_QUOTA_SUGGESTION,
+    suggestLargerQuota(context),
   ];
   return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions }];
 };
@@ -50,8 +60,9 @@ function findAlarmedMembers({ alarms, members }: EtcdObservation, type: string):
   return memberIds.length === 0 ? undefined : members.filter(({ id }) => memberIds.includes(id));
 }
 
-const LARGER_QUOTA_SUGGESTION =
-  'If the keys themselves need that much, start all members with a larger --quota-backend-bytes.';
+function suggestLargerQuota({ advice }: EtcdRuleContext): string {
+  return `If the keys themselves need that much, ${advice.raiseQuota}`;
+}
 
 /** Reports databases that are at or near their quota while no alarm is active. */
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
@@ -66,7 +77,7 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const message = isAtQuota(fullest)
     ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
     : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
-  const suggestions = [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION];
+  const suggestions = [...suggestCompactAndDefrag(observation, nearlyFull, context), suggestLargerQuota(context)];
   return [{ code: isAtQuota(fullest) ? 'state-full' : 'quota-near', nodes: nearlyFull, message, suggestions }];
 };
 
@@ -84,10 +95,8 @@ function suggestCompactAndDefrag(
   const isCompacted = revision <= Math.max(0, ...compactedRevisions);
   // Send the command to a full member: `--physical` waits for the compaction only on the member that is addressed.
   const [firstFullMember] = fullMembers.filter(isMemberRunning);
-  const compactCommand = etcdctl(
-    firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
-    `compact --physical ${revision}`,
-  );
+  const target = firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember];
+  const compactCommand = `${etcdctl(target, SAVE_BACKUP_COMMAND)} && ${etcdctl(target, `compact --physical ${revision}`)}   # saves a backup, then deletes the history of all keys`;
   return [...(isCompacted ? [] : [compactCommand]), etcdctl(members, 'defrag')];
 }
 
@@ -107,7 +116,8 @@ export const findFragmentedDatabases: EtcdRule = (observation, { diagnosed, etcd
 };
 
 /** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
-export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
+export const findDivergedData: EtcdRule = (observation, context) => {
+  const { etcdctl } = context;
   const alarmed = findAlarmedMembers(observation, 'CORRUPT');
   if (alarmed === undefined) return [];
   const members = listRunningLeaderLast(observation);
@@ -126,10 +136,8 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const message = `Reads and writes are refused: the data of ${member.name} differs from that of the others.`;
   const suggestions = [
     compareSuggestion,
-    etcdctl(healthy.slice(-1), `member remove ${member.id}`),
-    `Stop etcd on the machine of ${member.name}, and move its data directory away.`,
-    etcdctl(healthy.slice(-1), `member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`),
-    'Start it with the settings that this prints.',
+    formatStep(member.name, context.advice.stop),
+    ...suggestReplacement(member, healthy.slice(-1), context),
     disarmSuggestion,
   ];
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
@@ -137,12 +145,14 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
 
 /**
  * Returns the members whose data hash differs from the majority's. Two hashes are comparable only if they have the
- * same revision and `generation`, a counter that the poller increments whenever the data may have changed.
+ * same revision and `generation`, a counter that the poller increments whenever the data may have changed, and come
+ * from the same version of etcd, because versions store their internal data differently.
  */
 function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
     const { hash } = member.pollResult;
-    return hash?.value === undefined ? [] : [{ member, hash, comparisonKey: `${hash.generation} ${hash.revision}` }];
+    const comparisonKey = `${hash?.generation} ${hash?.revision} ${member.reported.version}`;
+    return hash?.value === undefined ? [] : [{ member, hash, comparisonKey }];
   });
   const groupsByHash = hashed.map(({ comparisonKey, hash }) =>
     hashed.filter((each) => each.comparisonKey === comparisonKey && each.hash.value === hash.value),

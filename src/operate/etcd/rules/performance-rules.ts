@@ -6,6 +6,7 @@ import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGauge } from '../metrics.ts';
 import type { EtcdMember, EtcdObservation, RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
+import { findKeepAliveBytes } from '../traffic.ts';
 
 /** A median fsync time that risks elections and timeouts. Our nodes' limit is 40 ms; etcd's nearest bucket is 32. */
 const SLOW_DISK_MS = 32;
@@ -177,6 +178,9 @@ export const findMixedVersions: EtcdRule = ({ running }) => {
   const canCrashOldMembers = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
   const suggestions = [
     `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.`,
+    ...(running.length > 2 && findKeepAliveBytes(oldest) !== findKeepAliveBytes(newest)
+      ? ['Until then, raft can miss a broken link between followers.']
+      : []),
     ...(canCrashOldMembers ? ['Until then, do not run etcdctl auth status: it can end the members of 3.4.'] : []),
   ];
   const message = `The members run different versions: ${versionTexts.join('; ')}.`;
