@@ -1,9 +1,10 @@
 // Finds the cluster for commands that also work with etcd, honoring the flags and environment variables of `etcdctl`.
 
+import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { parseNodeUrls } from '../../client/addresses.ts';
 import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
-import type { InstallationKind } from '../../inspect/systems/etcd/installation.ts';
+import { findInstallationByCertificate, type InstallationKind } from '../../inspect/systems/etcd/installation.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -64,10 +65,12 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
   const etcdctlFlags = { cacert: flags.cacert, cert: flags.cert, key: flags.key, user: login?.name };
+  const cacert = flags.cacert ?? getEtcdctlEnvVar('cacert');
   const foreignPoller = new EtcdWatcher({
     urls: etcdUrls,
     tls,
     credentials: login,
+    installation: installation ?? findInstallationByCertificate(resolve(cacert ?? '.'))?.kind,
     // The watcher needs the user's settings to suggest `etcdctl` commands that work as printed.
     etcdctl: {
       flags: Object.fromEntries(
