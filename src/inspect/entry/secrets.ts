@@ -15,9 +15,15 @@ export class SecretMasker {
     this.isMaskingOn = isMaskingOn;
   }
 
-  /** Whether an entry contains secrets. If it does and masking is off, this also sets `hasShownSecret`. */
-  detectSecrets(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
-    const hasSecrets = format !== undefined && format.maskSecrets(entry) !== entry;
+  /**
+   * Whether the value that an entry writes to `key` has secrets. Other secrets in the entry, such as the caller's
+   * token, do not count. If it has and masking is off, this also sets `hasShownSecret`.
+   */
+  detectSecrets(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>, key: string): boolean {
+    const masked = format?.maskSecrets(entry) ?? entry;
+    const joinValues = ({ foreign }: EntryContent) =>
+      foreign?.payload.changes.flatMap((change) => (change.key === key ? [change.value] : [])).join();
+    const hasSecrets = masked !== entry && joinValues(masked) !== joinValues(entry);
     this.hasShownSecret ||= hasSecrets && !this.isMaskingOn;
     return hasSecrets;
   }

@@ -159,9 +159,9 @@ function toBisectChanges(
   { segmentItem, frame, effect }: ReplayedEntry,
   secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
-  const isSecretEntry = secrets?.detectSecrets(frame, segmentItem.segment) === true;
   return effect.changes.map((change) => {
-    const hasSecret = change.isSecret === true || isSecretEntry;
+    const hasSecret =
+      change.isSecret === true || secrets?.detectSecrets(frame, segmentItem.segment, change.key) === true;
     const isMasked = hasSecret && secrets?.isMaskingOn === true;
     if (secrets !== undefined) secrets.hasShownSecret ||= hasSecret && !isMasked;
     const formatValue = (value: Uint8Array | string | null) =>

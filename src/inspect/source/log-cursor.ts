@@ -76,6 +76,8 @@ export class LogCursor {
       if (item.type === 'entry') {
         if (item.isOverwritten !== true) this.#acceptIfInOrder(item.frame);
       } else if (!isPreallocated(item.problem)) {
+        // A harmless gap is not damage: hashicorp/raft skips an index when it restores a snapshot.
+        if (item.problem.kind === 'index-gap' && !item.problem.fatal) continue;
         this.problemCount++;
         this.#endsInDamage ||= item.problem.fatal;
         this.isDamaged ||= item.problem.fatal;

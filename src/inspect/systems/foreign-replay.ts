@@ -57,6 +57,8 @@ export interface ForeignEffect {
   readonly revision?: number | undefined;
   /** Why the request did not have its intended effect, as a clause such as `its lease had ended`. */
   readonly refusal?: string | undefined;
+  /** Set for a transaction of OpenBao that may have failed, even if the replay knows every key. */
+  readonly isUncertain?: boolean;
   /** The name of the authenticated user. */
   readonly user?: string | undefined;
   /** The name, or else the ID, of the member that received the request from the client. */

@@ -127,6 +127,8 @@ export interface StartupDiagnosis {
   readonly advice: readonly string[];
   /** A database that can still be restored. Set only if the server's files have a problem. */
   readonly restorable?: RestorableState | undefined;
+  /** Set if the server's own data is good: the last entry that it keeps as the only member, and the commands for that. */
+  readonly asOnlyMember?: RestorableState | undefined;
 }
 
 export interface DatabaseDiskUsage {
@@ -176,8 +178,8 @@ export interface MissingLogCase {
 export interface QuorumLossRecovery {
   /** What happens to entries that this server does not know to be committed: true discards them, false commits them. */
   readonly discardsUncommitted: boolean;
-  /** Returns the system's recovery command, given the path of the first log file. */
-  suggestCommand(firstLogPath: string): string;
+  /** Returns the system's recovery command, given the first log file. Not defined if diagnoses have `asOnlyMember`. */
+  suggestCommand?(firstLogPath: string): string;
 }
 
 /** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
@@ -221,7 +223,8 @@ export interface ForeignFormat {
   listSavedStates(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
   /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
   readonly formatValue?: (value: Uint8Array) => string | undefined;
-  readonly quorumLossRecovery: QuorumLossRecovery;
+  /** Not defined for hashicorp/raft, whose recovery depends on the files of all servers. */
+  readonly quorumLossRecovery?: QuorumLossRecovery;
   /** Checks the log against the server's other files, and predicts whether the server would start. */
   diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
 }

@@ -56,13 +56,14 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     const { key: onlyKey, secrets } = this.#options;
     if (effect.time !== undefined) this.#times.addHint(index, effect.time);
     if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
-    let isSecretEntry: boolean | undefined;
     for (const key of onlyKey === undefined ? collectIndividualKeys(frame, effect) : [onlyKey]) {
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
-      isSecretEntry ??= secrets?.detectSecrets(frame, segmentItem.segment);
-      if (secrets !== undefined && (isSecretEntry === true || change?.isSecret === true)) {
+      if (
+        secrets !== undefined &&
+        (change?.isSecret === true || secrets.detectSecrets(frame, segmentItem.segment, key))
+      ) {
         this.#secretKeys.add(key);
         secrets.hasShownSecret ||= !secrets.isMaskingOn;
       }

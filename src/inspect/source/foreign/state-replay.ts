@@ -46,7 +46,9 @@ export async function openStateReplay(
           throw createUnknownStateError(location, skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isContiguous) throw createLogGapError(location, appliedIndex);
         appliedIndex = frame.index;
-        yield [{ segmentItem, frame, effect: replay.apply(frame) }];
+        const effect = replay.apply(frame);
+        if (effect.isUncertain === true) throw createUncertainEntryError(frame.index);
+        yield [{ segmentItem, frame, effect }];
       }
     }
   }
@@ -82,6 +84,16 @@ async function findSavedState(
     if (index !== undefined) skippedIndexes.push(index);
   }
   return { skippedIndexes };
+}
+
+function createUncertainEntryError(index: bigint): RaftError {
+  return new RaftError(
+    'unsupported',
+    `Entry ${index} is a transaction of OpenBao that may have failed. Checking its reads is not supported.`,
+    {
+      suggestions: [`Read vault.db or a backup instead, or use an earlier index: --at ${index - 1n}`],
+    },
+  );
 }
 
 function createLogGapError(location: LogLocation, lastAppliedIndex: bigint): RaftError {

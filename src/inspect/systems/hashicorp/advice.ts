@@ -1,7 +1,7 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { findUnusedName, type QuorumLossRecovery } from '../log-format.ts';
+import { findUnusedName } from '../log-format.ts';
 import type { Program } from './command-summary.ts';
 import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 
@@ -17,16 +17,6 @@ export interface ServerDetails {
   /** The path of an intact `vault.db` or of the newest snapshot, relative to the data directory. */
   readonly localStatePath?: string | undefined;
 }
-
-/** On startup, Consul, Nomad and Vault take their members from `peers.json`, and then delete the file. */
-export const PEERS_JSON_RECOVERY: QuorumLossRecovery = {
-  discardsUncommitted: false,
-  suggestCommand: (file) => {
-    const directory = /^(.*raft)\/(?:raft\.db|wal\/.*)$/.exec(file)?.[1] ?? 'DIRECTORY/raft';
-    const members = '[{"id": "ID", "address": "HOST:PORT"}]';
-    return `echo '${members}' > ${quoteShellArg(`${directory}/peers.json`)}   # then start only this server`;
-  },
-};
 
 /** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {

@@ -29,10 +29,10 @@ export class KeyReplay implements ForeignReplay {
     this.#needsValue = needsValue;
   }
 
-  apply({ index, foreign }: LogEntry): ForeignEffect {
+  apply({ index, foreign }: LogEntry, isUncertain = false): ForeignEffect {
     const requestedChanges = foreign?.payload.changes ?? [];
     const conditionalChanges = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);
-    const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
+    const isAssumed = isUncertain || conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
     const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
       // Only one check-and-set can replace a version. If the assumed write expected the same index, this entry fails.
@@ -41,7 +41,7 @@ export class KeyReplay implements ForeignReplay {
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
     });
     if (hasFailedCondition) return { changes: [], refusal: 'its condition was false' };
-    return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)) };
+    return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)), isUncertain };
   }
 
   /** Sets a key without reporting a change, as when loading a saved state. */

@@ -4,6 +4,7 @@ import type { ForeignEffect, ForeignReplay, ForeignReplayOptions } from '../fore
 import { decodeConsulRequest } from './consul/describe-command.ts';
 import { ConsulReplay } from './consul/replay.ts';
 import { KeyReplay } from './key-replay.ts';
+import { findTransactionStart } from './vault/describe-command.ts';
 
 /** Replays a hashicorp/raft log: Consul's requests with `ConsulReplay`, all others (Nomad, Vault) with `KeyReplay`. */
 export class HashicorpReplay implements ForeignReplay {
@@ -22,8 +23,12 @@ export class HashicorpReplay implements ForeignReplay {
     // If a command is split across entries, `completeCommand` is set in the last one and null in the others.
     const data = payload?.completeCommand === undefined ? entry.command : payload.completeCommand;
     const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
+    const transactionStart = request === undefined && data !== null ? findTransactionStart(data) : undefined;
+    const isUncertain = transactionStart !== undefined && transactionStart + 1n < entry.index;
     const effect =
-      request === undefined ? this.keyReplay.apply(entry) : this.ensureConsulReplay().apply(request, entry.index);
+      request === undefined
+        ? this.keyReplay.apply(entry, isUncertain)
+        : this.ensureConsulReplay().apply(request, entry.index);
     const timeMs = payload?.timeMs;
     return timeMs === undefined ? effect : { ...effect, time: { timeMs, precision: 'exact' } };
   }
