@@ -13,6 +13,8 @@ interface HealthCheck {
   /** Empty for a node check. */
   readonly serviceId: string;
   readonly isCritical: boolean;
+  /** Set for a check of type `session` (Consul 1.21), which is critical until a session with this name exists. */
+  readonly sessionName: string | undefined;
 }
 
 export interface ConsulSession {
@@ -91,7 +93,9 @@ export class ConsulCatalog {
       return 'its service was not registered';
     const status = getTextField(check, 'Status') || CRITICAL;
     if (status === CRITICAL) this.#invalidateSessionsForCheck(node, id, `check "${id}" was critical`);
-    this.#checks.set(toTableKey(node, id), { serviceId, isCritical: status === CRITICAL });
+    const definition = getMapField(check, 'Definition') ?? new Map();
+    const sessionName = getTextField(check, 'Type') === 'session' ? getTextField(definition, 'SessionName') : undefined;
+    this.#checks.set(toTableKey(node, id), { serviceId, isCritical: status === CRITICAL, sessionName });
     return undefined;
   }
 
@@ -138,7 +142,7 @@ export class ConsulCatalog {
     const session = decodeSession(request);
     if (this.#nodes.get(toTableKey(session.node)) === null) return 'its node was not registered';
     const checks = session.checkIds.map((id) => this.#checks.get(toTableKey(session.node, id)));
-    if (checks.some((check) => check === null || check?.isCritical === true))
+    if (checks.some((check) => check === null || (check?.isCritical === true && check.sessionName === undefined)))
       return 'one of its checks was critical or missing';
     this.#sessions.set(getTextField(request, 'ID'), session);
     return undefined;
@@ -153,6 +157,14 @@ export class ConsulCatalog {
     if (session === null) return;
     this.deleteSession(id);
     this.#onSessionEnd(id, session, reason);
+    if (session === undefined) return;
+    // The checks that follow this session become critical, which invalidates the other sessions that depend on them.
+    const prefix = toTableKey(session.node, '');
+    for (const [key, { sessionName }] of this.#checks.listByPrefix(prefix)) {
+      const checkId = key.slice(prefix.length);
+      if (sessionName === session.name)
+        this.#invalidateSessionsForCheck(session.node, checkId, `check "${checkId}" was critical`);
+    }
   }
 
   /** Deletes a session without releasing its locks, as Consul does in a transaction. */
