@@ -3,7 +3,7 @@ import { crc32c } from '../../src/logfmt/crc.ts';
 interface Written {
   readonly index: number;
   readonly term: number;
-  readonly text: string;
+  readonly text: string | Uint8Array;
   /** ChunkInfo of go-raftchunking. */
   readonly extensions?: Uint8Array;
 }

@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../../../lib/json.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, formatTextOrSize, quote } from '../command-summary.ts';
@@ -7,6 +8,9 @@ const WRITE_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 1: 'delete', 2: 
 
 /** The names of the operations that change no key. A transaction logs its reads (`get`), to check for conflicts. */
 const OTHER_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
+
+/** OpenBao, a fork of Vault, begins a transaction with this operation. Checks of its reads precede its writes. */
+const OPENBAO_BEGIN_TYPE = 64;
 
 /** Vault writes a command of only this byte as a checkpoint for verifying its log. */
 const CHECKPOINT_BYTE = 16;
@@ -18,18 +22,20 @@ const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
 export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT_BYTE)
     return { program: 'Vault', description: 'checkpoint to verify the log', changes: [] };
-  const operations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
+  const allOperations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
     // Fields: op_type = 1, key = 3, value = 4.
     type: Number(operation.getUint64(1)),
     key: operation.getString(3),
     value: operation.getBytes(4),
     valueText: operation.getString(4),
   }));
+  const isTransaction = findTransactionStart(data) !== undefined;
+  const operations = allOperations.filter(({ type }) => !isTransaction || type in WRITE_NAMES_BY_TYPE);
   const isVaultOperation = ({ type, key }: { readonly type: number; readonly key: string }) =>
     key === ''
       ? type in OTHER_NAMES_BY_TYPE
       : (type in WRITE_NAMES_BY_TYPE || type in OTHER_NAMES_BY_TYPE) && /^[\x20-\x7e]+$/.test(key);
-  if (operations.length === 0 || !operations.every(isVaultOperation)) return undefined;
+  if (!isTransaction && (operations.length === 0 || !operations.every(isVaultOperation))) return undefined;
   const descriptions = operations.map(({ type, key, value }) =>
     [
       WRITE_NAMES_BY_TYPE[type] ?? OTHER_NAMES_BY_TYPE[type],
@@ -45,5 +51,17 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
   });
   // The command names no client, so report the mount of the first changed key instead.
   const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
-  return { program: 'Vault', description: descriptions.join('; '), changes, client: mount };
+  const description = `${isTransaction ? 'OpenBao transaction: ' : ''}${descriptions.join('; ')}`;
+  return { program: 'Vault', description, changes, client: mount };
+}
+
+/**
+ * Returns the index after which a transaction of OpenBao began, or undefined for other commands. The transaction takes
+ * effect if it is the next entry. If it comes later, that depends on hashes of its reads, which are not evaluated.
+ */
+export function findTransactionStart(data: Uint8Array): bigint | undefined {
+  const [first] = ProtoMessage.decode(data)?.getMessages(1) ?? [];
+  if (first === undefined || Number(first.getUint64(1)) !== OPENBAO_BEGIN_TYPE) return undefined;
+  const { i: index } = Object(tryParseJson(first.getString(4)));
+  return Number.isSafeInteger(index) ? BigInt(index) : 0n;
 }
