@@ -8,6 +8,9 @@ import { readLogIdentity } from '../../inspect/source/node-identity.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
+const SPLIT_EXPLANATION =
+  'Each may have acknowledged writes that another lacks, as after a recovery with peers.json or a restore. Compare their keys with `raft log state`.';
+
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
@@ -20,7 +23,7 @@ export function renderDiffEntry({ index, versions, ended, unreadable, isConflict
 }
 
 export function renderDiffSummary(summary: DiffSummary): string {
-  const { logs, ranges, rangesLeftOut, conflicts } = summary;
+  const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
   const rangeLabels = ranges.map(formatIndexRange);
   const width = Math.max(...rangeLabels.map(({ length }) => length));
   return [
@@ -32,6 +35,9 @@ export function renderDiffSummary(summary: DiffSummary): string {
     '',
     describeCommitted(logs),
     ...renderStandings(summary),
+    ...(split.length === 0
+      ? []
+      : [`!! The files do not show which of ${split.join(', ')} to continue with. ${SPLIT_EXPLANATION}`]),
     ...(conflicts === 0
       ? []
       : [
@@ -40,11 +46,12 @@ export function renderDiffSummary(summary: DiffSummary): string {
   ].join('\n');
 }
 
-function describeLog({ log, first, last, entries, problems, committedThrough }: DiffLogSummary): string {
+function describeLog({ log, first, last, entries, problems, committedThrough, newerState }: DiffLogSummary): string {
   const range = first === null ? 'no entries' : `${pluralize(entries, 'entry', 'entries')}, index ${first} to ${last}`;
   const committed = committedThrough === '0' ? '' : `, committed up to ${committedThrough}`;
   const damage = problems === 0 ? '' : `, ${pluralize(problems, 'damaged range')}`;
-  return `${log}: ${range}${committed}${damage}`;
+  const state = newerState === null ? '' : `, saved state up to ${newerState.index} (term ${newerState.term})`;
+  return `${log}: ${range}${committed}${damage}${state}`;
 }
 
 function describeAgreement(summary: DiffSummary): string {
@@ -54,6 +61,7 @@ function describeAgreement(summary: DiffSummary): string {
   const agreement = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
   if (divergeAt === null)
     return agreeThrough === null ? 'No entry is readable in every log, so nothing was compared.' : `${agreement}.`;
+  if (logs.some(({ first, newerState }) => first === null && newerState !== null)) return 'No entry is in all logs:';
   if (agreeThrough === null)
     return mayHaveDifferingEntries(summary)
       ? `The logs diverge at index ${divergeAt}:`
@@ -127,7 +135,8 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
 
 /** Renders how each log compares with the newest, unless all are equal. Logs with the same result share a line. */
 function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
-  const newestLastIndex = logs.find(({ standing }) => standing === 'newest')?.last;
+  const newestLog = logs.find(({ standing }) => standing === 'newest');
+  const newestLastIndex = newestLog?.newerState?.index ?? newestLog?.last;
   if (newestLastIndex === undefined || newestLastIndex === null || newest.length === logs.length) return [];
   const logsByStanding = new Map([[`the newest, up to ${newestLastIndex}`, [...newest]]]);
   for (const log of logs) {
@@ -139,12 +148,13 @@ function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
 }
 
 function describeStanding(
-  { standing, agreesThrough, deposed, last, endsInDamage }: DiffLogSummary,
+  { standing, agreesThrough, deposed, last: lastInLog, newerState, endsInDamage }: DiffLogSummary,
   newestLastIndex: string,
 ): string | undefined {
+  const last = newerState?.index ?? lastInLog;
   if (standing === 'newest' || last === null) return undefined;
   if (standing === 'unknown') return 'ends before the newest log begins, so they cannot be compared';
-  const agreement = agreesThrough === null ? 'not the same at any index' : `the same up to ${agreesThrough}`;
+  const agreement = agreesThrough === null ? 'no entry is known to be the same' : `the same up to ${agreesThrough}`;
   if (deposed !== null) return `${agreement}; ${describeDeposedEntries(deposed)}`;
   const missing = pluralize(BigInt(newestLastIndex) - BigInt(last), 'entry', 'entries');
   return `${agreement}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;

@@ -8,8 +8,13 @@ import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli
 import { findLocalCluster } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
-import { chooseRecoverySource, type RecoveryChoice, verifyNamedLog } from '../../inspect/report/recovery-source.ts';
+import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/report/diff.ts';
+import {
+  chooseRecoverySource,
+  type ExaminedLog,
+  examineLog,
+  type RecoveryChoice,
+} from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
@@ -60,15 +65,17 @@ common. The command is read-only and works while nodes are writing.`;
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
     const masker = this.createMasker(flags);
-    const summary = await this.#compare(logs, flags.entries ? masker : undefined);
+    const servers: ExaminedLog[] = [];
+    for (const log of logs) servers.push(await withThroughputBar('Checking', (bar) => examineLog(log, bar.update)));
+    const summary = await this.#compare(servers, flags.entries ? masker : undefined);
     this.warnIfSecretsShown(flags, masker);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
-    const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
-    const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
+    const recoveryChoice = await chooseRecoverySource(servers, summary, namesWithoutLog);
     const json = {
       // The summary, plus the deprecated keys that scripts may still read.
       ...(await addLegacyDiffKeys(summary, logs)),
-      continueWith: recoveryChoice.best ?? null,
+      continueWith: recoveryChoice.newerServers.length === 0 ? (recoveryChoice.best ?? null) : null,
+      newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
     };
     this.printResult(json, () => [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'));
@@ -77,7 +84,7 @@ common. The command is read-only and works while nodes are writing.`;
   }
 
   /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged logs. */
-  #renderNextSteps({ best, damagedServers }: RecoveryChoice): readonly string[] {
+  #renderNextSteps({ best, damagedServers, newerServers }: RecoveryChoice): readonly string[] {
     const verifyCommands = damagedServers.map(
       (log) => `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`,
     );
@@ -85,13 +92,20 @@ common. The command is read-only and works while nodes are writing.`;
       return damagedServers.length === 0
         ? []
         : ['', 'None of them would start on these files. What is missing or wrong:', ...verifyCommands];
-    const { log, command, isRestore } = best;
+    const { log, command, notes, isRestore } = best;
+    const action = isRestore ? `restore the state of ${log}, the newest that is whole` : `continue with ${log}`;
+    const heading =
+      newerServers.length === 0
+        ? [`If most members are lost, ${action}:`]
+        : [
+            `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. They are in the damaged ${newerServers.join(', ')}.`,
+            `Only if most members are lost, and you accept losing these entries, ${action}:`,
+          ];
     return [
       '',
-      isRestore
-        ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
-        : `If most members are lost, continue with ${log}:`,
-      ...command.split('\n').map((line) => `  ${this.rewriteSuggestedCommands(line)}`),
+      ...heading,
+      ...(command === '' ? [] : command.split('\n')).map((line) => `  ${this.rewriteSuggestedCommands(line)}`),
+      ...notes,
       ...(damagedServers.length === 0
         ? []
         : [`Something is wrong with ${damagedServers.join(', ')}. What it is:`, ...verifyCommands]),
@@ -99,7 +113,7 @@ common. The command is read-only and works while nodes are writing.`;
   }
 
   /** Compares the logs. If `masker` is given, also prints the entries that differ, with their secrets masked. */
-  async #compare(logs: readonly NamedLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
+  async #compare(logs: readonly ServerLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withThroughputBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);

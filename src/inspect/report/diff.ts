@@ -9,7 +9,20 @@ import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { computeStandings, type LogStanding, UNKNOWN_STANDING } from './log-standing.ts';
+import type { Survivor } from '../systems/hashicorp/peers-recovery.ts';
+import {
+  type ComparedLog,
+  computeStandings,
+  findNewerState,
+  type LogStanding,
+  maySplitFrom,
+  UNKNOWN_STANDING,
+} from './log-standing.ts';
+
+/** A log and, for Consul, Nomad and Vault, what the files beside it show. */
+export interface ServerLog extends NamedLog {
+  readonly survivor?: Survivor | undefined;
+}
 
 /** One of the distinct entries that the logs have at an index. */
 export interface DiffVersion {
@@ -51,6 +64,8 @@ export interface DiffLogSummary extends LogStanding {
   readonly first: string | null;
   readonly last: string | null;
   readonly lastTerm: string | null;
+  /** The last entry in the server's snapshot or `vault.db`, if that is ahead of its log. */
+  readonly newerState: { readonly index: string; readonly term: string } | null;
   readonly entries: number;
   /** The number of problems, such as damaged byte ranges, found in the log. */
   readonly problems: number;
@@ -79,13 +94,15 @@ export interface DiffSummary {
   readonly rangesLeftOut: number;
   /** The number of indexes with a conflict (`isConflict`). */
   readonly conflicts: number;
-  /** The logs that end with the newest entry. Empty if the logs conflict or have no entries. */
+  /** The logs that end with the newest entry. Empty if the logs conflict, may have split, or have no entries. */
   readonly newest: readonly string[];
+  /** Logs that may each have acknowledged entries that another of them lacks. */
+  readonly split: readonly string[];
 }
 
 /** Compares a cluster's logs. Yields an entry for each index from the first difference on, and returns a summary. */
 export async function* diffLogs(
-  logs: readonly NamedLog[],
+  logs: readonly ServerLog[],
   { secrets }: Pick<OutputRowOptions, 'secrets'> = {},
 ): AsyncGenerator<DiffEntry, DiffSummary> {
   const cursors: LogCursor[] = [];
@@ -97,7 +114,7 @@ export async function* diffLogs(
       if (entry !== undefined) yield entry;
       for (const cursor of cursors) if (cursor.current?.index === index) await cursor.advance();
     }
-    return comparison.summarize();
+    return comparison.summarize(logs);
   } finally {
     for (const cursor of cursors) await cursor.close();
   }
@@ -167,10 +184,18 @@ class LogComparison {
     };
   }
 
-  summarize(): DiffSummary {
+  summarize(servers: readonly ServerLog[]): DiffSummary {
+    const compared = this.#cursors.map(({ log, first, last, committedThrough, termRuns }, position) => {
+      return { name: log.name, first, last, committedThrough, termRuns, survivor: servers[position]?.survivor };
+    });
     // A log's standing says how it compares with the newest log. If the logs conflict, none of them can be trusted.
-    const standings = this.#conflictCount === 0 ? computeStandings(this.#cursors) : [];
-    const logs = this.#cursors.map((cursor, position) => toLogSummary(cursor, standings[position] ?? UNKNOWN_STANDING));
+    const standings = this.#conflictCount === 0 ? computeStandings(compared) : [];
+    const newest = compared.find((_, position) => standings[position]?.standing === 'newest');
+    const rivals = compared.filter((log) => newest !== undefined && maySplitFrom(newest, log));
+    const logs = this.#cursors.map((cursor, position) => ({
+      ...toLogSummary(cursor, requirePresent(compared[position], 'a compared log')),
+      ...((rivals.length === 0 ? standings[position] : undefined) ?? UNKNOWN_STANDING),
+    }));
     return {
       type: 'summary',
       logs,
@@ -181,6 +206,7 @@ class LogComparison {
       rangesLeftOut: this.#omittedRangeCount,
       conflicts: this.#conflictCount,
       newest: logs.filter(({ standing }) => standing === 'newest').map(({ log }) => log),
+      split: newest === undefined || rivals.length === 0 ? [] : [newest, ...rivals].map(({ name }) => name),
     };
   }
 
@@ -256,20 +282,21 @@ function toDiffRange({ from, to, term, cursors, unreadableLogs }: EntryRange): D
   };
 }
 
-function toLogSummary(cursor: LogCursor, standing: LogStanding): DiffLogSummary {
+function toLogSummary(cursor: LogCursor, compared: ComparedLog): Omit<DiffLogSummary, keyof LogStanding> {
+  const state = findNewerState(compared);
   const { log, first, last, entryCount, problemCount, isDamaged, committedThrough } = cursor;
   return {
     log: log.name,
     first: toStringOrNull(first?.index),
     last: toStringOrNull(last?.index),
     lastTerm: toStringOrNull(last?.term),
+    newerState: state === undefined ? null : { index: String(state.index), term: String(state.term) },
     entries: entryCount,
     problems: problemCount,
     isDamaged,
     committedThrough: String(committedThrough),
     endsInDamage: problemCount > 0 && !cursor.hasReachedCleanEnd,
     twoHistoriesFrom: toStringOrNull(cursor.repeatedIndex),
-    ...standing,
   };
 }
 

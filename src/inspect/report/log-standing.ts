@@ -2,6 +2,7 @@
 
 import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { Position } from '../../logfmt/frame.ts';
+import type { Survivor } from '../systems/hashicorp/peers-recovery.ts';
 
 /** Consecutive entries of one term, from index `from` to `to`, inclusive. */
 export interface TermRun {
@@ -16,6 +17,8 @@ export interface ComparedLog {
   readonly last: Position | undefined;
   readonly committedThrough: bigint;
   readonly termRuns: readonly TermRun[];
+  /** The files beside a log of Consul, Nomad or Vault. */
+  readonly survivor?: Pick<Survivor, 'state' | 'peers'> | undefined;
 }
 
 /** How a log relates to the newest one. Every uint64 is a decimal string. */
@@ -49,7 +52,8 @@ export interface DeposedEntries {
  * Returns the standing of each log. The newest log is one that contains all entries known to be committed. Among
  * several, it is the one that would win an election (§5.4.1): highest last term, then highest last index.
  */
-export function computeStandings(logs: readonly ComparedLog[]): readonly LogStanding[] {
+export function computeStandings(comparedLogs: readonly ComparedLog[]): readonly LogStanding[] {
+  const logs = comparedLogs.map(preferNewerState);
   const [first, ...others] = logs;
   if (first === undefined) return [];
   const logWithHighestCommit = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
@@ -61,6 +65,41 @@ export function computeStandings(logs: readonly ComparedLog[]): readonly LogStan
     isNewerPosition(b.last, a.last) ? b : a,
   );
   return logs.map((log) => computeStanding(log, newest, commitIndex));
+}
+
+/** Returns the position of a server's snapshot or database, if that is ahead of its log. */
+export function findNewerState({ survivor, last }: ComparedLog): Position | undefined {
+  return isNewerPosition(survivor?.state, last) ? survivor?.state : undefined;
+}
+
+/** A snapshot or database that is ahead of the log replaces it, and counts as a log of its last entry. */
+function preferNewerState(log: ComparedLog): ComparedLog {
+  const state = findNewerState(log);
+  if (state === undefined) return log;
+  return { ...log, first: state, last: state, termRuns: [{ term: state.term, from: state.index, to: state.index }] };
+}
+
+/**
+ * Whether `other` may have acknowledged entries that `newest` lacks. Raft rules that out, but a recovery with
+ * `peers.json` or a restore into a new cluster bypasses Raft, so that a higher term proves nothing.
+ */
+export function maySplitFrom(newest: ComparedLog, other: ComparedLog): boolean {
+  const { first, last, termRuns } = preferNewerState(newest);
+  const { last: otherLast, termRuns: otherRuns, survivor } = preferNewerState(other);
+  if (first === undefined || last === undefined || otherLast === undefined || survivor === undefined) return false;
+  const state = newest.survivor?.state;
+  // A saved state is committed, and so is the entire log of a cluster's only server.
+  const committed = survivor.peers.length === 1 ? otherLast : survivor.state;
+  if (committed !== undefined) {
+    const run = termRuns.find(({ from, to }) => from <= committed.index && committed.index <= to);
+    if (committed.index > last.index || committed.term > last.term) return true;
+    // A log can keep the entries of a deposed leader although a snapshot has replaced them.
+    const isReplaced = run !== undefined && state !== undefined && run.term < state.term && run.to >= state.index;
+    if (run !== undefined && run.term !== committed.term && !isReplaced) return true;
+  }
+  if (findLastSharedIndex(termRuns, otherRuns) !== undefined || first.index > otherLast.index + 1n) return false;
+  // A recovery empties the log, so the logs share nothing. Only the state from which it began can be compared.
+  return state === undefined || state.index > first.index || isNewerPosition(otherLast, state);
 }
 
 /** Whether `one` is more up to date than `other` (§5.4.1). Undefined stands for an empty log. */

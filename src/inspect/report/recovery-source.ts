@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { createLogSource } from '../source/create-source.ts';
@@ -13,15 +14,19 @@ import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
-import type { QuorumLossRecovery, RestorableState } from '../systems/log-format.ts';
-import type { DiffSummary } from './diff.ts';
-import { isNewerPosition } from './log-standing.ts';
+import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/peers-recovery.ts';
+import { VAULT_DATABASE_FILE } from '../systems/hashicorp/vault/database.ts';
+import { findFact, type RestorableState } from '../systems/log-format.ts';
+import type { DiffLogSummary, DiffSummary, ServerLog } from './diff.ts';
+import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
 export interface RecoverySource {
   /** The name of the log that contains the most acknowledged entries. */
   readonly log: string;
-  /** The shell command that recovers the cluster. It has several lines if it restores a saved state. */
+  /** The shell commands that recover the cluster, one per line. Empty if the files lack a value that they need. */
   readonly command: string;
+  /** What is lost and, if there is no command, what to do instead. */
+  readonly notes: readonly string[];
   /** Set if the command restores a saved state, because no intact server is as up to date. */
   readonly isRestore?: true;
 }
@@ -31,49 +36,118 @@ export interface RecoveryChoice {
   readonly best: RecoverySource | undefined;
   /** The names of the servers whose log is missing, or whose log, snapshot or database is damaged. */
   readonly damagedServers: readonly string[];
+  /** The damaged servers with entries that `best` lacks and that may have been acknowledged. */
+  readonly newerServers: readonly string[];
+}
+
+export interface ExaminedLog extends ServerLog {
+  /** The result of `raft log verify` for a foreign log. */
+  readonly outcome?: VerifyOutcome;
 }
 
 interface Candidate {
-  readonly log: NamedLog;
-  readonly lastPosition: Position;
+  readonly log: ExaminedLog;
+  /** The last entry in its log or saved state. */
+  readonly lastPosition: Position | undefined;
+  /** The higher of its commit index and etcd's consistent index. */
   readonly commitIndex: bigint;
-  readonly hasNewestEntry: boolean;
+  readonly standing: LogStanding['standing'];
+  readonly isUsable: boolean;
 }
 
-/**
- * Chooses the best intact server, or a saved state if that is newer. For a foreign system, `verify` checks all files
- * of each server, because an intact log can lie next to a damaged snapshot or database.
- */
+/** Checks all files of a foreign server, because an intact log can lie next to a damaged or a newer saved state. */
+export async function examineLog(log: NamedLog, onProgress: OnProgress = () => {}): Promise<ExaminedLog> {
+  const { location, writerStatus } = log;
+  const [{ format, path, name }] = location.segments;
+  if (format === undefined) return log;
+  const reports = createLogSource(location).verify({ writerStatus, onProgress });
+  let step = await reports.next();
+  while (step.done !== true) step = await reports.next();
+  const outcome = step.value;
+  // The files beside a renamed copy of a log, or beside one of its segments, may not match it.
+  const isInPlace = location.kind === 'directory' || name === format.fileName;
+  if (format.library !== 'hashicorp/raft' || !isInPlace) return { ...log, outcome };
+  const files = createServerFiles(join(path, format.system === 'raft-wal' ? '../..' : '..'));
+  return { ...log, outcome, survivor: await readSurvivor(files, outcome.summary?.facts) };
+}
+
+/** Chooses the best intact server, or a saved state if that is newer. */
 export async function chooseRecoverySource(
-  logs: readonly NamedLog[],
+  logs: readonly ExaminedLog[],
   summary: DiffSummary,
-  verify: (log: NamedLog) => Promise<VerifyOutcome> = verifyNamedLog,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
-  const foreignFormat = logs[0]?.location.segments[0].format;
-  const recoveryProcedure = foreignFormat?.quorumLossRecovery ?? createNativeRecovery(logs);
-  if (recoveryProcedure === undefined || summary.newest.length === 0) return { best: undefined, damagedServers: [] };
-  const damagedServers: string[] = [...directoriesWithoutLog];
+  const format = logs[0]?.location.segments[0].format;
+  const canRecover = format !== undefined || logs.every(({ location }) => getDataDirectory(location) !== undefined);
+  if (!canRecover || summary.newest.length === 0) return { best: undefined, damagedServers: [], newerServers: [] };
+  const discardsUncommitted = format?.quorumLossRecovery?.discardsUncommitted === true;
+  const candidates = logs.map((log, logNumber) => toCandidate(log, summary, logNumber));
+  const damaged = format === undefined ? [] : candidates.filter(({ isUsable }) => !isUsable);
+  const damagedServers = [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)];
   let newestSavedState: NamedSavedState | undefined;
   for (const path of directoriesWithoutLog)
     newestSavedState = pickNewerSavedState(newestSavedState, path, await findOrphanedSavedState(path));
   let bestServer: Candidate | undefined;
-  for (const [logNumber, log] of logs.entries()) {
-    const outcome = foreignFormat === undefined ? undefined : await verify(log);
-    newestSavedState = pickNewerSavedState(newestSavedState, log.name, outcome?.restorable);
-    const candidate = outcome?.ok === false ? undefined : toCandidate(log, summary, logNumber);
-    if (candidate === undefined) {
-      if (foreignFormat !== undefined) damagedServers.push(log.name);
-    } else if (bestServer === undefined || isBetterCandidate(candidate, bestServer, recoveryProcedure))
+  for (const candidate of candidates) {
+    newestSavedState = pickNewerSavedState(newestSavedState, candidate.log.name, candidate.log.outcome?.restorable);
+    if (
+      candidate.isUsable &&
+      (bestServer === undefined || isBetterCandidate(candidate, bestServer, discardsUncommitted))
+    )
       bestServer = candidate;
   }
-  if (newestSavedState !== undefined && newestSavedState.appliedIndex > (bestServer?.commitIndex ?? 0n))
+  if (newestSavedState !== undefined && newestSavedState.appliedIndex > (bestServer?.commitIndex ?? 0n)) {
+    const { logName, commands, appliedIndex } = newestSavedState;
+    const notes = [`Writes after entry ${appliedIndex} are lost.`];
+    const newerServers = damaged.filter(({ commitIndex }) => commitIndex > appliedIndex).map(({ log }) => log.name);
     return {
-      best: { log: newestSavedState.logName, command: newestSavedState.commands.join('\n'), isRestore: true },
+      best: { log: logName, command: commands.join('\n'), notes, isRestore: true },
       damagedServers,
+      newerServers,
     };
-  const command = bestServer && recoveryProcedure.suggestCommand(bestServer.log.location.segments[0].path);
-  return { best: bestServer && command ? { log: bestServer.log.name, command } : undefined, damagedServers };
+  }
+  if (bestServer === undefined) return { best: undefined, damagedServers, newerServers: [] };
+  const { commitIndex, lastPosition } = bestServer;
+  const newerServers = damaged
+    .filter((each) =>
+      discardsUncommitted ? each.commitIndex > commitIndex : isNewerPosition(each.lastPosition, lastPosition),
+    )
+    .map(({ log }) => log.name);
+  for (const path of format?.library === 'hashicorp/raft' ? directoriesWithoutLog : [])
+    if (await hasStateAfter(path, lastPosition)) newerServers.push(path);
+  return { best: suggestRecovery(bestServer, candidates), damagedServers, newerServers };
+}
+
+function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: readonly Candidate[]): RecoverySource {
+  const { name, location, survivor } = log;
+  const [{ format, path }] = location.segments;
+  if (format === undefined) {
+    // `raft recover plan` also compares the nodes' votes and snapshots, and reports what is lost.
+    const names = all.map((each) => quoteShellArg(each.log.name)).join(' ');
+    return { log: name, command: `raft recover plan ${names}`, notes: [] };
+  }
+  if (format.quorumLossRecovery !== undefined) {
+    const notes = [`Writes after entry ${commitIndex} are lost.`];
+    const command = log.outcome?.asOnlyMember?.commands.join('\n') ?? format.quorumLossRecovery.suggestCommand?.(path);
+    return { log: name, command: command ?? '', notes };
+  }
+  const others = all.flatMap((each) => each.log.survivor ?? []);
+  const { command, notes } = suggestPeersRecovery(survivor, others, format.system === 'raft-wal');
+  const uncompared = all.filter((each) => each.standing === 'unknown' && each.lastPosition !== undefined);
+  const losses = [
+    `This commits all its entries up to ${lastPosition?.index} and empties its log. Writes that only other servers have are lost.`,
+    ...uncompared.map(
+      (each) => `If ${name} or ${each.log.name} was ever recovered alone, ${each.log.name} may have such writes.`,
+    ),
+  ];
+  return { log: name, command, notes: [...notes, ...losses] };
+}
+
+/** Whether a server of Consul, Nomad or Vault whose log is missing has a snapshot or `vault.db` after `position`. */
+async function hasStateAfter(path: string, position: Position | undefined): Promise<boolean> {
+  const directories = ['.', 'raft', 'server/raft'].map((directory) => createServerFiles(join(path, directory)));
+  const survivors = await Promise.all(directories.map((files) => readSurvivor(files)));
+  return survivors.some(({ state }) => isNewerPosition(state, position));
 }
 
 interface NamedSavedState extends RestorableState {
@@ -96,37 +170,31 @@ async function findOrphanedSavedState(path: string): Promise<RestorableState | u
   return await missingLogCase?.findRestorable?.(createServerFiles(join(path, dirname(missingLogCase.file))));
 }
 
-/** Returns undefined if the log is damaged or has no entries. */
-function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: number): Candidate | undefined {
-  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[logNumber], 'the summary of a log');
-  if (isDamaged || last === null || lastTerm === null) return undefined;
-  const lastPosition = { index: BigInt(last), term: BigInt(lastTerm) };
-  return { log, lastPosition, commitIndex: BigInt(committedThrough), hasNewestEntry: newest.includes(log.name) };
+function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number): Candidate {
+  const summary = requirePresent(logs[logNumber], 'the summary of a log');
+  const { isDamaged, committedThrough, standing } = summary;
+  const { index, term } = summary.newerState ?? { index: summary.last, term: summary.lastTerm };
+  const lastPosition = index === null || term === null ? undefined : { index: BigInt(index), term: BigInt(term) };
+  // Since etcd 3.5.22, --force-new-cluster also keeps the entries that the database has already applied.
+  const facts = log.outcome?.states?.find(({ ok }) => ok)?.facts ?? [];
+  const commitIndex = maxBigInt(BigInt(committedThrough), BigInt(findFact(facts, 'consistentIndex') ?? 0));
+  const hasData = lastPosition !== undefined || commitIndex > 0n;
+  const canRunAlone = log.outcome?.asOnlyMember !== undefined || lacksOnlyMembership(log, summary);
+  const isUsable = !isDamaged && hasData && (log.outcome?.ok !== false || canRunAlone);
+  return { log, lastPosition, commitIndex, standing, isUsable };
 }
 
-/** Runs the checks of `raft log verify` and returns only the overall result. */
-export async function verifyNamedLog(
-  { location, writerStatus }: NamedLog,
-  onProgress: OnProgress = () => {},
-): Promise<VerifyOutcome> {
-  const reports = createLogSource(location).verify({ writerStatus, onProgress });
-  for (;;) {
-    const { done, value } = await reports.next();
-    if (done === true) return value;
-  }
+/** Whether a server has all its data, but is not in its own configuration. `peers.json` corrects that. */
+function lacksOnlyMembership({ survivor }: ServerLog, { first }: DiffLogSummary): boolean {
+  // A Vault server records that it was removed, and then refuses to unseal.
+  if (!survivor?.id || survivor.state === undefined || survivor.siblingNames.includes(VAULT_DATABASE_FILE))
+    return false;
+  return survivor.peers.every(({ id }) => id !== survivor.id) && BigInt(first ?? 0) <= survivor.state.index + 1n;
 }
 
 /** If the recovery discards the entries beyond a server's commit index, the higher commit index wins. */
-function isBetterCandidate(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
+function isBetterCandidate(one: Candidate, other: Candidate, discardsUncommitted: boolean): boolean {
   if (discardsUncommitted && one.commitIndex !== other.commitIndex) return one.commitIndex > other.commitIndex;
-  return one.hasNewestEntry === other.hasNewestEntry
-    ? isNewerPosition(one.lastPosition, other.lastPosition)
-    : one.hasNewestEntry;
-}
-
-/** For native logs, suggests `raft recover plan`, which also compares the nodes' votes and snapshots. */
-function createNativeRecovery(logs: readonly NamedLog[]): QuorumLossRecovery | undefined {
-  if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
-  const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');
-  return { discardsUncommitted: false, suggestCommand: () => `raft recover plan ${names}` };
+  const [isNewest, isOtherNewest] = [one.standing === 'newest', other.standing === 'newest'];
+  return isNewest === isOtherNewest ? isNewerPosition(one.lastPosition, other.lastPosition) : isNewest;
 }

@@ -2,7 +2,6 @@ import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { EntryWrites, KeyWrite, LogEntry, RequestedChange } from '../foreign-entry.ts';
 import type { ForeignFormat } from '../log-format.ts';
-import { PEERS_JSON_RECOVERY } from './advice.ts';
 import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
@@ -26,7 +25,6 @@ const COMMON_FORMAT = {
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
   createReplay: (options) => new HashicorpReplay(options),
-  quorumLossRecovery: PEERS_JSON_RECOVERY,
 } satisfies Partial<ForeignFormat>;
 
 /**

@@ -7,13 +7,12 @@ import { dumpLog } from '../../../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../../../src/inspect/entry/secrets.ts';
 import { Selection, type SelectionRequest } from '../../../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../../../src/inspect/report/diff.ts';
-import { chooseRecoverySource } from '../../../../src/inspect/report/recovery-source.ts';
+import { chooseRecoverySource, examineLog } from '../../../../src/inspect/report/recovery-source.ts';
 import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { ForeignIndexer } from '../../../../src/inspect/source/foreign/indexer.ts';
 import { verifyForeignLog } from '../../../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import type { NamedLog } from '../../../../src/inspect/source/log-cursor.ts';
 import { tailLog } from '../../../../src/inspect/source/tail-log.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { WalWriter } from '../../../support/etcd-wal.ts';
@@ -81,11 +80,12 @@ describe('the log of a deposed leader of etcd', () => {
 async function compare(...paths: readonly string[]) {
   const logs = await Promise.all(
     paths.map(
-      async (path): Promise<NamedLog> => ({
-        name: path,
-        location: await locateAnyLog(resolve(FIXTURES, path)),
-        writerStatus: 'none',
-      }),
+      async (path) =>
+        await examineLog({
+          name: path,
+          location: await locateAnyLog(resolve(FIXTURES, path)),
+          writerStatus: 'none',
+        }),
     ),
   );
   const comparison = diffLogs(logs);
