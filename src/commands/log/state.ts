@@ -14,7 +14,6 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
-import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
 import { type ReplayReadOptions, readKeyState } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
@@ -78,8 +77,8 @@ command is read-only and works while a node is writing.`;
         : { ...stateFileKeys, commitIndex: stateFileKeys.index };
     const allItems = [...items];
     const selectedItems = allItems.filter(({ key }) => isWanted(key));
+    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], flags);
     const masker = this.createMasker(flags);
-    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
     const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
     this.printResult(headingJson, () => formatStateHeading(index, term, allItems.length, prefix, selectedItems.length));
     for (const item of selectedItems) {
@@ -122,10 +121,21 @@ command is read-only and works while a node is writing.`;
     return { ...state, commitIndex };
   }
 
-  async #writeValue(key: string, item: KeyStateItem | undefined, masker: SecretMasker): Promise<void> {
+  async #writeValue(
+    key: string,
+    item: KeyStateItem | undefined,
+    flags: { secrets?: boolean; mask: boolean },
+  ): Promise<void> {
+    const masker = this.createMasker(flags);
     if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
     if (item.isSecret === true && masker.isMaskingOn)
       throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
+    if (item.maskParts !== undefined && masker.maskValue(item) !== item.value) {
+      // A pipe gets the exact bytes, because scripts restore objects with them.
+      if (process.stdout.isTTY || flags.mask)
+        throw createUsageError(`The value of "${key}" contains a secret. To print it, add --secrets.`);
+      this.note(`The value of "${key}" contains a password, token or key, which is not masked.`);
+    }
     await this.write(item.value);
   }
 }
@@ -149,10 +159,10 @@ function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: U
 }
 
 function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
-  const { key, words: description, isSecret, index, revision, properties } = item;
+  const { key, words, describe, isSecret, index, revision, properties } = item;
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
-  const preview = formatPreview(isSecret === true ? value : (description ?? value));
+  const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
   return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 

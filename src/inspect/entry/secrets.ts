@@ -1,7 +1,7 @@
 import { toBytes } from '../../lib/bytes.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import type { SegmentFile } from '../source/locate.ts';
-import { type EntryContent, SECRET_MASK } from '../systems/foreign-entry.ts';
+import { type EntryContent, SECRET_MASK, type ValueMask } from '../systems/foreign-entry.ts';
 
 /**
  * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in foreign logs,
@@ -28,9 +28,16 @@ export class SecretMasker {
     return hasSecrets;
   }
 
-  maskValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
+  maskValue({ value, isSecret = false, maskParts }: KeyStateItem): Uint8Array {
     this.hasShownSecret ||= isSecret && !this.isMaskingOn;
-    return isSecret && this.isMaskingOn ? SECRET_MASK : toBytes(value);
+    return isSecret && this.isMaskingOn ? SECRET_MASK : this.maskParts(toBytes(value), maskParts);
+  }
+
+  maskParts(value: Uint8Array, mask: ValueMask | undefined): Uint8Array {
+    if (mask === undefined || (this.hasShownSecret && !this.isMaskingOn)) return value;
+    if (this.isMaskingOn) return mask(value);
+    this.hasShownSecret = mask(value) !== value;
+    return value;
   }
 
   maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {

@@ -160,15 +160,16 @@ function toBisectChanges(
   secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
   return effect.changes.map((change) => {
-    const hasSecret =
-      change.isSecret === true || secrets?.detectSecrets(frame, segmentItem.segment, change.key) === true;
+    const isSecretEntry = !change.maskParts && secrets?.detectSecrets(frame, segmentItem.segment, change.key) === true;
+    const hasSecret = change.isSecret === true || isSecretEntry;
     const isMasked = hasSecret && secrets?.isMaskingOn === true;
     if (secrets !== undefined) secrets.hasShownSecret ||= hasSecret && !isMasked;
+    const mask = (value: Uint8Array) => secrets?.maskParts(value, change.maskParts) ?? value;
     const formatValue = (value: Uint8Array | string | null) =>
-      value === null ? null : valueToText(isMasked ? SECRET_MASK : value);
+      value === null ? null : valueToText(isMasked ? SECRET_MASK : typeof value === 'string' ? value : mask(value));
     const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
-    const { text: description, suffix: details } = change.describe();
+    const { text: description, suffix: details } = change.describe(mask);
     const descriptionParts = [isMasked ? decodeUtf8(SECRET_MASK) : description, details, formatAssumption(change)];
     return { ...values, words: descriptionParts.filter(Boolean).join(', ') };
   });

@@ -1,5 +1,6 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
+import type { ValueMask } from '../systems/foreign-entry.ts';
 
 /** The key-value state after an entry. */
 export interface KeyState {
@@ -20,7 +21,11 @@ export interface KeyStateItem {
   readonly revision?: number | undefined;
   /** A one-line description, shown in place of a binary value. */
   readonly words?: string | undefined;
+  /** Builds `words` on demand, from the value or its masked copy. */
+  readonly describe?: (value: Uint8Array) => string | undefined;
   readonly isSecret?: boolean;
+  /** Masks the secrets inside a value that is not a secret as a whole. */
+  readonly maskParts?: ValueMask;
   /** Further metadata that a foreign system shows for the key. */
   readonly properties?: Readonly<Record<string, string>>;
 }

@@ -96,7 +96,7 @@ export interface EntryEffect {
 
 /** An entry's change to one key. See `ForeignChange` for the optional fields. */
 export interface EntryChange
-  extends Partial<Pick<ForeignChange, 'isSecret' | 'isOutcomeUnknown' | 'assumption' | 'describe'>> {
+  extends Partial<Pick<ForeignChange, 'isSecret' | 'maskParts' | 'isOutcomeUnknown' | 'assumption' | 'describe'>> {
   readonly key: string;
   /** The previous value; null if the key did not exist, or if the log no longer has the entry that wrote it. */
   readonly before: Uint8Array | string | null;

@@ -95,6 +95,9 @@ export class ForeignDetails {
 /** The replacement for any secret. It also hides the secret's length. */
 export const SECRET_MASK = encodeUtf8('(masked)');
 
+/** Masks the secrets inside a value and leaves the rest readable. Returns the value itself if it has none. */
+export type ValueMask = (value: Uint8Array) => Uint8Array;
+
 export type EntryContent = Pick<LogEntry, 'command' | 'foreign'>;
 
 /** Returns a copy of `entry` with `maskedCommand` as its command, or `entry` itself if nothing was masked. */

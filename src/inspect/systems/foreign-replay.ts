@@ -6,7 +6,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
-import type { LogEntry } from './foreign-entry.ts';
+import type { LogEntry, ValueMask } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
 export interface ForeignChange {
@@ -21,11 +21,13 @@ export interface ForeignChange {
   readonly revisionBefore?: number | undefined;
   /** Whether the old or the new value is a secret. */
   readonly isSecret?: boolean;
+  /** Set if secrets elsewhere in the entry do not make the values secret, and this masks those inside them. */
+  readonly maskParts?: ValueMask;
   /** Set if the new state of the key is unknown: whether it exists, or its value. */
   readonly isOutcomeUnknown?: boolean;
   /** An unconfirmed assumption behind the change, such as `the key existed`. A later change can confirm it. */
   readonly assumption?: string | undefined;
-  describe(): ChangeDescription;
+  describe(mask?: ValueMask): ChangeDescription;
 }
 
 /** A description of a change, in the terms that the system's operators use. */

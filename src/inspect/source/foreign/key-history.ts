@@ -60,10 +60,8 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
-      if (
-        secrets !== undefined &&
-        (change?.isSecret === true || secrets.detectSecrets(frame, segmentItem.segment, key))
-      ) {
+      const isSecretEntry = !change?.maskParts && secrets?.detectSecrets(frame, segmentItem.segment, key) === true;
+      if (secrets !== undefined && (isSecretEntry || change?.isSecret === true)) {
         this.#secretKeys.add(key);
         secrets.hasShownSecret ||= !secrets.isMaskingOn;
       }
@@ -79,17 +77,19 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   toKeyChange({ index, term, op, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
     const { secrets, decodesValues = false } = this.#options;
     const time = this.#times.estimateTime(index);
-    const shouldMaskValues = secrets?.isMaskingOn === true && this.#secretKeys.has(key);
+    const isSecret = change?.maskParts === undefined ? this.#secretKeys.has(key) : change.isSecret === true;
+    const shouldMaskValues = secrets?.isMaskingOn === true && isSecret;
+    const mask = (value: Uint8Array) => secrets?.maskParts(value, change?.maskParts) ?? value;
     const decodeValue = (value: Uint8Array) =>
       (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value);
     const { user = null, member = null, refusal = null } = effect;
     let description: ChangeDescription | undefined;
     const getDescription = () => {
-      description ??= change?.describe();
+      description ??= change?.describe(mask);
       return description;
     };
     const formatValue = (value: Uint8Array | null | undefined) =>
-      value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : value);
+      value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : mask(value));
     return {
       index: String(index),
       term: String(term),

@@ -2,7 +2,7 @@
 
 import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
-import { OPEN_BRACE, PROTOBUF_PREFIX } from './kubernetes/describe-object.ts';
+import { OPEN_BRACE, PROTOBUF_PREFIX } from './kubernetes/decode-object.ts';
 
 /** The namespace in which each Kubernetes node has a Lease that it renews every 10 s. */
 const NODE_LEASE_NAMESPACE = encodeUtf8('kube-node-lease');

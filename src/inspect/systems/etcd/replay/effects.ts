@@ -1,6 +1,6 @@
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
 import type { KeyStateItem } from '../../../replay/key-state.ts';
-import type { LogEntry } from '../../foreign-entry.ts';
+import type { LogEntry, ValueMask } from '../../foreign-entry.ts';
 import {
   type ForeignChange,
   type ForeignEffect,
@@ -10,12 +10,8 @@ import {
   UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
 import { formatEtcdId } from '../describe-entry.ts';
-import {
-  decodeKubernetesObject,
-  describeObjectDiff,
-  type KubernetesObject,
-  summarizeKubernetesObject,
-} from '../kubernetes/describe-object.ts';
+import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
+import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
 import { findKubernetesWriter } from '../kubernetes-writer.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { EtcdClock, RequestOrigins } from '../request-id.ts';
@@ -81,12 +77,12 @@ export class EtcdEffectReplay implements ForeignReplay {
       const item = this.#replay.keys.get(key);
       if (item === undefined) continue;
       const { value, modRevision } = item;
-      const object = decodeKubernetesObject(value);
       yield {
         key: decodeKeyText(key),
         value,
         revision: modRevision,
-        words: object && summarizeKubernetesObject(object),
+        describe: summarizeKubernetesValue,
+        maskParts: maskKubernetesObject,
         isSecret: isKubernetesSecret(decodeKeyText(key), value),
       };
     }
@@ -114,32 +110,25 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     get isSecret() {
       return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
     },
+    maskParts: maskKubernetesObject,
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
-    describe: () => {
+    describe: (mask = (value) => value) => {
       if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };
-      const object = newValue === null ? undefined : decodeKubernetesObject(newValue);
       const program = newValue === null ? undefined : findKubernetesWriter(newValue);
-      const description = `${describeChange(oldValue, newValue, object)}${reasonSuffix}`;
+      const description = `${describeChange(oldValue, newValue, mask)}${reasonSuffix}`;
       return { text: description, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
     },
   };
 }
 
-function describeChange(
-  before: Uint8Array | null,
-  after: Uint8Array | null,
-  newObject: KubernetesObject | undefined,
-): string {
+function describeChange(before: Uint8Array | null, after: Uint8Array | null, mask: ValueMask): string {
   if (after === null) return 'DELETED';
   if (after === UNKNOWN_VALUE) return 'written again, unchanged';
   if (before === null || before === UNKNOWN_VALUE) {
-    const summary = newObject === undefined ? formatStoredValue(after) : summarizeKubernetesObject(newObject);
+    const summary = summarizeKubernetesValue(mask(after)) ?? formatStoredValue(after);
     return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
-  const oldObject = decodeKubernetesObject(before);
-  if (newObject === undefined || oldObject === undefined)
-    return `${formatStoredValue(before)} -> ${formatStoredValue(after)}`;
-  const diffText = describeObjectDiff(oldObject, newObject);
-  if (diffText !== '') return diffText;
-  return areBytesEqual(before, after) ? 'written again, unchanged' : `${newObject.kind} changed`;
+  const diffText = describeObjectDiff(before, after, mask);
+  if (diffText === undefined) return `${formatStoredValue(mask(before))} -> ${formatStoredValue(mask(after))}`;
+  return areBytesEqual(before, after) ? 'written again, unchanged' : diffText;
 }
