@@ -3,8 +3,9 @@ import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
 import { findKubernetesKind } from './kubernetes/describe-object.ts';
+import { maskKubernetesObject } from './kubernetes/mask-object.ts';
 
-/** Returns the entry with its secrets masked: the values of Kubernetes Secrets, passwords and tokens. */
+/** Returns the entry with its secrets masked: Kubernetes Secrets, credentials in other objects, passwords and tokens. */
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   // Only client requests can contain secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
@@ -44,15 +45,16 @@ function maskTransactionField(field: number, step: Uint8Array): Uint8Array {
   });
 }
 
-/** Masks the value in a put or a comparison if it is a Kubernetes Secret. */
+/** Masks the value in a put or a comparison: all of a Kubernetes Secret, and the credentials in another object. */
 function maskSecretValue(
   request: Uint8Array,
   fieldNumbers: { readonly keyField: number; readonly valueField: number },
 ): Uint8Array {
   const key = ProtoMessage.decode(request)?.getString(fieldNumbers.keyField) ?? '';
-  return replaceProtoFields(request, (field, value) =>
-    field === fieldNumbers.valueField && isKubernetesSecret(key, value) ? SECRET_MASK : value,
-  );
+  return replaceProtoFields(request, (field, value) => {
+    if (field !== fieldNumbers.valueField) return value;
+    return isKubernetesSecret(key, value) ? SECRET_MASK : maskKubernetesObject(value);
+  });
 }
 
 /** Whether a value is a Kubernetes Secret. The key prefix is configurable, so the object's kind is checked too. */

@@ -1,86 +1,165 @@
-// Decodes and summarizes the Kubernetes objects that are stored as etcd values. Numbers passed to `getMessage` and
-// `getString` are protobuf field numbers.
+// Summarizes the Kubernetes objects that are stored as etcd values, and describes how they change.
 
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { findOwnValue, tryParseJson } from '../../../../lib/json.ts';
+import { findOwnValue, isObjectOrArray, isRecord, type JsonObject } from '../../../../lib/json.ts';
+import { pluralize } from '../../../../lib/text/pluralize.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { decodeKubernetesTimeMs, flattenKubernetesObject } from './kubernetes-fields.ts';
-
-/** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
-export const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
-
-/** The first byte of an object that is stored as JSON. */
-export const OPEN_BRACE = 0x7b;
+import {
+  CBOR_PREFIX,
+  decodeEnvelope,
+  decodeKubernetesTimeMs,
+  decodeStoredObject,
+  OPEN_BRACE,
+  PROTOBUF_PREFIX,
+  type StoredObject,
+} from './decode-object.ts';
+import { findItemNameField, formatJson, listDifferences } from './diff-objects.ts';
 
 /** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
 const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
-export interface KubernetesObject {
-  readonly kind: string;
-  /** The main fields, such as image, phase and replicas. For an object stored as JSON, all but the metadata. */
-  readonly summaryFields: ReadonlyMap<string, string>;
-  /** All values by dotted path, except `managedFields`. For an object stored as JSON, only the metadata. */
-  readonly valuesByPath: ReadonlyMap<string, string>;
+/** Returns what `kubectl get` shows, which omits `managedFields`, and the fields that have only a number. */
+function decodeShownFields(value: Uint8Array): JsonObject | undefined {
+  if (startsWith(value, CBOR_PREFIX)) return { kind: 'CBOR value' };
+  if (startsWith(value, ENCRYPTED_PREFIX)) {
+    const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
+    const [providerVersionAndKey = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
+    return { kind: 'encrypted by Kubernetes', key: providerVersionAndKey.slice(0, -1) };
+  }
+  const stored = decodeStoredObject(value, (name) => name !== 'managedFields');
+  if (stored === undefined) return undefined;
+  const { object, unknownFields } = stored;
+  const metadata = isRecord(object.metadata) && { metadata: { ...object.metadata, managedFields: undefined } };
+  return { ...object, ...metadata, ...groupUnknownFields(unknownFields, 0) };
 }
 
-/** Decodes an etcd value as a Kubernetes object, or returns undefined if it is not one. Custom resources are JSON. */
-export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | undefined {
-  if (startsWith(value, PROTOBUF_PREFIX)) return decodeProtobufObject(value.subarray(PROTOBUF_PREFIX.length));
-  if (startsWith(value, ENCRYPTED_PREFIX)) return decodeEncryptedHeader(value);
-  return value[0] === OPEN_BRACE ? decodeCustomResource(value) : undefined;
+/** Deeper messages without a schema are not decoded. */
+const UNKNOWN_DEPTH_MAX = 20;
+
+/** Returns the values of unknown fields by path. Omits zeros and empty values, because most of those are unset. */
+function groupUnknownFields(fields: StoredObject['unknownFields'], depth: number): JsonObject {
+  const valuesByPath: Record<string, unknown[]> = {};
+  for (const { path, value } of fields) {
+    if (typeof value === 'bigint' ? value === 0n : value.length === 0) continue;
+    valuesByPath[path] ??= [];
+    valuesByPath[path].push(typeof value === 'bigint' ? String(BigInt.asIntN(64, value)) : guessContent(value, depth));
+  }
+  return valuesByPath;
 }
 
-function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
-  const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
-  const [providerVersionAndKey = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
-  const summaryFields = new Map([['key', providerVersionAndKey.slice(0, -1)]]);
-  return { kind: 'encrypted by Kubernetes', summaryFields, valuesByPath: summaryFields };
+function guessContent(bytes: Uint8Array, depth: number): unknown {
+  const text = tryDecodeUtf8(bytes);
+  // Text that starts with a newline is more likely a message: 0x0a is also the tag of a string in field 1.
+  if (text !== undefined && !/^\n|[^\P{Cc}\n\r\t]/u.test(text)) return text;
+  const message = depth < UNKNOWN_DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
+  const fields = message?.fieldNumbers.flatMap((n) => message.getValues(n).map((value) => ({ path: `#${n}`, value })));
+  return fields === undefined ? pluralize(bytes.length, 'byte') : groupUnknownFields(fields, depth + 1);
 }
 
 /** Formats a binary Kubernetes object as `path: value` lines. Returns undefined for JSON and for other values. */
 export function formatKubernetesValue(value: Uint8Array): string | undefined {
-  const object = value[0] === OPEN_BRACE ? undefined : decodeKubernetesObject(value);
+  const object = value[0] === OPEN_BRACE ? undefined : decodeShownFields(value);
   if (object === undefined) return undefined;
-  const lines = [...object.valuesByPath].map(([path, text]) =>
+  const lines = listLeaves({ kind: object.kind, ...object }, '').map(([path, text]) =>
     text.includes('\n') ? `${path}:\n  ${text.trimEnd().replaceAll('\n', '\n  ')}` : `${path}: ${text}`,
   );
-  return [`kind: ${object.kind}`, ...lines].join('\n');
+  return lines.join('\n');
 }
 
-/** Matches a timestamp. Changed timestamps are listed only if nothing else changed. */
-const TIMESTAMP_PATTERN = /T\d\d:\d\d:\d\d/;
+function listLeaves(json: unknown, path: string): readonly (readonly [path: string, text: string])[] {
+  if (!isObjectOrArray(json) || Object.keys(json).length === 0)
+    return json === undefined ? [] : [[path, formatJson(json)]];
+  if (!Array.isArray(json))
+    return Object.entries(json).flatMap(([key, child]) => listLeaves(child, path === '' ? key : `${path}.${key}`));
+  const nameField = findItemNameField([json]);
+  return json.flatMap((item, i) => listLeaves(item, `${path}[${nameField === undefined ? i : item[nameField]}]`));
+}
 
-/** The maximum number of changed fields to list if no summary field changed. */
+/** The maximum number of differences that a description lists. It counts the others. */
 const LISTED_CHANGES_MAX = 4;
 
-/** Describes how an object changed, such as `phase: Pending -> Running`. Returns an empty string if no field changed. */
-export function describeObjectDiff(before: KubernetesObject, after: KubernetesObject): string {
-  const summaryChanges = listDifferences(before.summaryFields, after.summaryFields);
-  if (summaryChanges.length > 0) return summaryChanges.join(', ');
-  const allChanges = listDifferences(before.valuesByPath, after.valuesByPath);
-  const nonTimeChanges = allChanges.filter((change) => !TIMESTAMP_PATTERN.test(change));
-  const shownChanges = (nonTimeChanges.length > 0 ? nonTimeChanges : allChanges).slice(0, LISTED_CHANGES_MAX);
-  const omittedCount = Math.max(0, nonTimeChanges.length - LISTED_CHANGES_MAX);
-  const descriptions = shownChanges.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
+/** Orders differences by path: a later match is listed later. What was asked for precedes its results and bookkeeping. */
+const LATER_PATH_PATTERNS = [
+  /^metadata\.(?!deletionTimestamp)|^status\.(?:phase|replicas)$/,
+  /^status\.(?!(?:phase|replicas)$)/,
+  /(?:Time|(?<!deletion)Timestamp|[gG]eneration|\.resourceVersion)$/,
+  /\/last-applied-configuration$/,
+];
+
+/**
+ * Describes how an object changed, such as `spec.replicas: 3 -> 5`. Returns undefined unless both values are Kubernetes
+ * objects. It compares the values themselves, but prints what `mask` leaves of them.
+ */
+export function describeObjectDiff(
+  before: Uint8Array,
+  after: Uint8Array,
+  mask = (value: Uint8Array) => value,
+): string | undefined {
+  const [oldObject, newObject] = [before, after].map((value) => {
+    const [actual, masked] = [decodeShownFields(value), mask(value)];
+    return actual && { actual, shown: masked === value ? actual : decodeShownFields(masked) };
+  });
+  if (oldObject === undefined || newObject === undefined) return undefined;
+  const rank = (path: string) => LATER_PATH_PATTERNS.findLastIndex((pattern) => pattern.test(path));
+  const differences = listDifferences(oldObject, newObject).toSorted((a, b) => rank(a.path) - rank(b.path));
+  if (differences.length === 0) return `${newObject.actual.kind} changed`;
+  const hasOneImage = listImages(newObject.actual).length === 1;
+  const descriptions = differences.slice(0, LISTED_CHANGES_MAX).map(({ path, text }) => {
+    if (hasOneImage && /^spec\.(?:template\.spec\.)?containers\[[^\]]*\]\.image$/.test(path)) return `image: ${text}`;
+    return `${path === 'status.phase' ? 'phase' : path}: ${text}`;
+  });
+  const omittedCount = differences.length - descriptions.length;
   return [...descriptions, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join(', ');
 }
 
-function listDifferences(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): readonly string[] {
-  return [...new Set([...before.keys(), ...after.keys()])].flatMap((name) => {
-    const [oldValue, newValue] = [before.get(name), after.get(name)];
-    return oldValue === newValue ? [] : [`${name}: ${oldValue ?? '(none)'} -> ${newValue ?? '(none)'}`];
-  });
-}
+/** The fields that a summary can need. Decoding only these keeps listings fast. */
+const SUMMARY_FIELDS = new Set(
+  `spec template containers image nodeName replicas status phase data holderIdentity involvedObject kind name reason
+  message count series`.split(/\s+/),
+);
 
 /** Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Undefined if it is not a Kubernetes object. */
 export function summarizeKubernetesValue(value: Uint8Array): string | undefined {
-  const object = decodeKubernetesObject(value);
-  return object && summarizeKubernetesObject(object);
+  const kind = decodeEnvelope(value)?.kind;
+  if (kind === undefined) {
+    const { kind, apiVersion, metadata, ...content } = decodeShownFields(value) ?? {};
+    const texts = Object.values(content).flatMap((field) => listLeaves(field, '').map(([, text]) => text));
+    return kind === undefined ? undefined : [kind, ...texts].join(', ');
+  }
+  const summarize = findOwnValue(SUMMARIZERS, kind);
+  const object = summarize && decodeStoredObject(value, (name) => SUMMARY_FIELDS.has(name))?.object;
+  return [kind, ...(object ? summarize(object) : [])].filter((part) => part !== undefined && part !== '').join(', ');
 }
 
-export function summarizeKubernetesObject({ kind, summaryFields }: KubernetesObject): string {
-  return [kind, ...summaryFields.values()].join(', ');
+function findField(json: unknown, path: string): unknown {
+  return path.split('.').reduce((parent, name) => (isRecord(parent) ? parent[name] : undefined), json);
 }
+
+function listImages(object: JsonObject): readonly unknown[] {
+  const containers = findField(object, 'spec.containers') ?? findField(object, 'spec.template.spec.containers');
+  return Array.isArray(containers) ? containers.map((container) => findField(container, 'image')) : [];
+}
+
+function summarizeWorkload(workload: JsonObject): readonly unknown[] {
+  return [listImages(workload).join(' '), findField(workload, 'spec.replicas')];
+}
+
+const SUMMARIZERS: Readonly<Record<string, (object: JsonObject) => readonly unknown[]>> = {
+  Pod: (pod) => [listImages(pod).join(' '), findField(pod, 'spec.nodeName'), findField(pod, 'status.phase')],
+  Deployment: summarizeWorkload,
+  ReplicaSet: summarizeWorkload,
+  StatefulSet: summarizeWorkload,
+  DaemonSet: summarizeWorkload,
+  Job: summarizeWorkload,
+  ConfigMap: (map) => Object.values(map.data ?? {}),
+  Event: (event) => [
+    [findField(event, 'involvedObject.kind'), findField(event, 'involvedObject.name')].join(' ').trim(),
+    event.reason,
+    event.message,
+    findField(event, 'series.count') ?? event.count,
+  ],
+  Lease: (lease) => [findField(lease, 'spec.holderIdentity')],
+};
 
 /** Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other values. */
 export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined {
@@ -95,114 +174,17 @@ export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined
   return object && extractTime(object);
 }
 
-export function findKubernetesKind(value: Uint8Array): string | undefined {
-  if (startsWith(value, PROTOBUF_PREFIX))
-    return ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(1)?.getString(2);
-  return value[0] === OPEN_BRACE ? parseJsonResource(value)?.kind : undefined;
-}
-
-function decodeProtobufObject(bytes: Uint8Array): KubernetesObject | undefined {
-  const envelope = ProtoMessage.decode(bytes);
-  const kind = envelope?.getMessage(1)?.getString(2);
-  const object = envelope?.getMessage(2);
-  if (kind === undefined || object === undefined) return undefined;
-  return createKubernetesObject(kind, findOwnValue(SUMMARY_EXTRACTORS, kind)?.(object) ?? {}, () =>
-    flattenKubernetesObject(kind, object),
-  );
-}
-
-interface JsonResource {
-  readonly kind: string;
-  readonly metadata?: { readonly managedFields?: unknown };
-  readonly [field: string]: unknown;
-}
-
-function parseJsonResource(value: Uint8Array): JsonResource | undefined {
-  const text = tryDecodeUtf8(value);
-  // This cheap test rejects most other JSON without parsing it.
-  if (text === undefined || !/"kind"\s*:\s*"/.test(text)) return undefined;
-  const json: JsonResource = Object(tryParseJson(text));
-  return typeof json.kind === 'string' ? json : undefined;
-}
-
-function decodeCustomResource(value: Uint8Array): KubernetesObject | undefined {
-  const json = parseJsonResource(value);
-  if (json === undefined) return undefined;
-  const { kind, apiVersion, metadata, ...otherFields } = json;
-  const { managedFields: _, ...shownMetadata } = metadata ?? {};
-  return createKubernetesObject(
-    kind,
-    flattenJson(otherFields),
-    () => new Map(Object.entries(flattenJson({ metadata: shownMetadata }))),
-  );
-}
-
-/** Returns the leaf values of nested JSON by dotted path. */
-function flattenJson(tree: object, path = ''): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    Object.entries(tree).flatMap(([name, value]: [string, unknown]) =>
-      typeof value === 'object' && value !== null
-        ? Object.entries(flattenJson(value, `${path}${name}.`))
-        : [[`${path}${name}`, String(value)]],
-    ),
-  );
-}
-
-function createKubernetesObject(
-  kind: string,
-  summaryFields: Readonly<Record<string, string | undefined>>,
-  buildValuesByPath: () => KubernetesObject['valuesByPath'],
-): KubernetesObject {
-  const nonEmptyFields = Object.entries(summaryFields).flatMap(([name, value]) =>
-    value ? [[name, value] as const] : [],
-  );
-  return {
-    kind,
-    summaryFields: new Map(nonEmptyFields),
-    // Lazy, because most objects are shown only as a one-line summary.
-    get valuesByPath() {
-      return buildValuesByPath();
-    },
-  };
-}
-
-/** Reads the write time, by kind: a Lease's `renewTime` (nodes renew every 10 s) or an Event's `lastTimestamp`. */
+/** Reads the write time by protobuf field numbers, because this runs for every entry of a log. */
 const TIME_EXTRACTORS: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
+  // `spec.renewTime`: nodes renew every 10 s.
   Lease: (lease) => decodeKubernetesTimeMs(lease.getMessage(2)?.getMessage(4)),
-  Event: (event) => decodeKubernetesTimeMs(event.getMessage(7)),
+  // `series.lastObservedTime`, `lastTimestamp` or `eventTime`. An event of events.k8s.io has no `lastTimestamp`.
+  Event: (event) =>
+    decodeKubernetesTimeMs(event.getMessage(11)?.getMessage(2)) ??
+    decodeKubernetesTimeMs(event.getMessage(7)) ??
+    decodeKubernetesTimeMs(event.getMessage(10)),
 };
 
-type SummaryExtractor = (object: ProtoMessage) => Readonly<Record<string, string | undefined>>;
-
-const summarizeWorkload: SummaryExtractor = (object) => {
-  const spec = object.getMessage(2);
-  return {
-    image: formatImages(spec?.getMessage(3)?.getMessage(2)),
-    replicas: spec?.has(1) ? String(spec.getUint64(1)) : '',
-  };
-};
-
-/** Extracts the summary fields of the common kinds, by their field numbers in k8s.io/api (generated.proto). */
-const SUMMARY_EXTRACTORS: Readonly<Record<string, SummaryExtractor>> = {
-  Pod: (pod) => ({
-    image: formatImages(pod.getMessage(2)),
-    node: pod.getMessage(2)?.getString(10),
-    phase: pod.getMessage(3)?.getString(1),
-  }),
-  Deployment: summarizeWorkload,
-  ReplicaSet: summarizeWorkload,
-  StatefulSet: summarizeWorkload,
-  ConfigMap: (map) => Object.fromEntries(map.getMessages(2).map((item) => [item.getString(1), item.getString(2)])),
-  Event: (event) => ({
-    object: `${event.getMessage(2)?.getString(1) ?? ''} ${event.getMessage(2)?.getString(3) ?? ''}`,
-    reason: event.getString(3),
-    message: event.getString(4),
-    count: String(event.getUint64(8)),
-  }),
-  Lease: (lease) => ({ holder: lease.getMessage(2)?.getString(1) }),
-};
-
-/** Returns the container images of a core/v1.PodSpec (containers = 2, each with image = 2), separated by spaces. */
-function formatImages(podSpec: ProtoMessage | undefined): string {
-  return (podSpec?.getMessages(2) ?? []).map((container) => container.getString(2)).join(' ');
+export function findKubernetesKind(value: Uint8Array): unknown {
+  return decodeEnvelope(value)?.kind ?? decodeStoredObject(value)?.object.kind;
 }

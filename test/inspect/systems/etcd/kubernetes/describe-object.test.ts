@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { decodeStoredObject } from '../../../../../src/inspect/systems/etcd/kubernetes/decode-object.ts';
 import {
-  decodeKubernetesObject,
   describeObjectDiff,
   findKubernetesWriteTimeMs,
   formatKubernetesValue,
@@ -28,12 +28,12 @@ function varint(value: number): Uint8Array {
   return Uint8Array.from([...bytes, rest]);
 }
 
-function stored(kind: string, object: Fields): Uint8Array {
+function stored(kind: string, object: Fields, apiVersion = 'v1'): Uint8Array {
   const unknown = message([
     [
       1,
       [
-        [1, 'v1'],
+        [1, apiVersion],
         [2, kind],
       ],
     ],
@@ -70,12 +70,6 @@ const META: Fields = [
     ],
   ],
 ];
-
-function changeOf(before: Uint8Array, after: Uint8Array): string {
-  const [old, now] = [decodeKubernetesObject(before), decodeKubernetesObject(after)];
-  if (old === undefined || now === undefined) throw new Error('no objects');
-  return describeObjectDiff(old, now);
-}
 
 describe('an object of Kubernetes', () => {
   it('is shown with the names of its fields', () => {
@@ -137,31 +131,32 @@ describe('an object of Kubernetes', () => {
     ]);
     expect(formatKubernetesValue(pod)?.split('\n')).toEqual([
       'kind: Pod',
+      'apiVersion: v1',
       'metadata.name: web',
       'metadata.namespace: default',
-      'metadata.created: 2023-11-14T22:13:20.000Z',
+      'metadata.creationTimestamp: 2023-11-14T22:13:20Z',
       'metadata.labels.app: web',
-      'metadata.owners.ReplicaSet.kind: ReplicaSet',
-      'metadata.owners.ReplicaSet.name: web-7d4b',
-      'metadata.owners.ReplicaSet.controller: true',
-      'spec.containers.main.name: main',
-      'spec.containers.main.image: nginx:1.25',
-      'spec.containers.proxy.name: proxy',
-      'spec.containers.proxy.image: envoy',
-      'spec.containers.proxy.resources.limits.cpu: 100m',
+      'metadata.ownerReferences[web-7d4b].kind: ReplicaSet',
+      'metadata.ownerReferences[web-7d4b].name: web-7d4b',
+      'metadata.ownerReferences[web-7d4b].controller: true',
+      'spec.containers[main].name: main',
+      'spec.containers[main].image: nginx:1.25',
+      'spec.containers[proxy].name: proxy',
+      'spec.containers[proxy].image: envoy',
+      'spec.containers[proxy].resources.limits.cpu: 100m',
       'spec.nodeName: node-1',
       'status.phase: Running',
-      'status.conditions.Ready.type: Ready',
-      'status.conditions.Ready.status: True',
-      'status.containerStatuses.main.name: main',
-      'status.containerStatuses.main.ready: false',
-      'status.containerStatuses.main.restartCount: 3',
+      'status.conditions[Ready].type: Ready',
+      'status.conditions[Ready].status: True',
+      'status.containerStatuses[main].name: main',
+      'status.containerStatuses[main].ready: false',
+      'status.containerStatuses[main].restartCount: 3',
     ]);
     expect(summarizeKubernetesValue(pod)).toBe('Pod, nginx:1.25 envoy, node-1, Running');
   });
 
   it('of another kind is shown by the numbers of its fields', () => {
-    const object = stored('StorageClass', [
+    const object = stored('Widget', [
       [1, [[1, 'fast']]],
       [2, 'example.com/disk'],
       [
@@ -183,19 +178,20 @@ describe('an object of Kubernetes', () => {
       [9, Uint8Array.of(0xff, 0xfe, 0)],
     ]);
     expect(formatKubernetesValue(object)?.split('\n')).toEqual([
-      'kind: StorageClass',
+      'kind: Widget',
+      'apiVersion: v1',
       'metadata.name: fast',
-      '2: example.com/disk',
-      '3.type.1: type',
-      '3.type.2: ssd',
-      '3.zone.1: zone',
-      '3.zone.2: a',
-      '5: 7',
-      '9: 3 bytes',
+      '#2[0]: example.com/disk',
+      '#3[0].#1[0]: type',
+      '#3[0].#2[0]: ssd',
+      '#3[1].#1[0]: zone',
+      '#3[1].#2[0]: a',
+      '#5[0]: 7',
+      '#9[0]: 3 bytes',
     ]);
   });
 
-  it('says what changed, and when only if nothing else did', () => {
+  it('says what changed', () => {
     const service = (port: number, session: string): Uint8Array =>
       stored('Service', [
         [1, META],
@@ -214,21 +210,25 @@ describe('an object of Kubernetes', () => {
           ],
         ],
       ]);
-    expect(changeOf(service(80, 'None'), service(81, 'ClientIP'))).toBe(
-      'ports.http.port: 80 -> 81, sessionAffinity: None -> ClientIP',
+    expect(describeObjectDiff(service(80, 'None'), service(81, 'ClientIP'))).toBe(
+      'spec.ports[http].port: 80 -> 81, spec.sessionAffinity: None -> ClientIP',
     );
     const lease = (second: number): Uint8Array =>
-      stored('Lease', [
+      stored(
+        'Lease',
         [
-          2,
           [
-            [1, 'node-1'],
-            [4, [[1, second]]],
+            2,
+            [
+              [1, 'node-1'],
+              [4, [[1, second]]],
+            ],
           ],
         ],
-      ]);
-    expect(changeOf(lease(1_700_000_000), lease(1_700_000_010))).toBe(
-      'renewTime: 2023-11-14T22:13:20.000Z -> 2023-11-14T22:13:30.000Z',
+        'coordination.k8s.io/v1',
+      );
+    expect(describeObjectDiff(lease(1_700_000_000), lease(1_700_000_010))).toBe(
+      'spec.renewTime: 2023-11-14T22:13:20.000000Z -> 2023-11-14T22:13:30.000000Z',
     );
   });
 
@@ -244,6 +244,7 @@ describe('an object of Kubernetes', () => {
     ]);
     expect(formatKubernetesValue(map)?.split('\n')).toEqual([
       'kind: ConfigMap',
+      'apiVersion: v1',
       'data.app.conf:',
       '  a = 1',
       '  b = 2',
@@ -255,6 +256,26 @@ describe('an object of Kubernetes', () => {
     expect(summarizeKubernetesValue(value)).toBe('encrypted by Kubernetes, aescbc:v1:key1');
   });
 
+  it('in CBOR is said to be', () => {
+    expect(summarizeKubernetesValue(Uint8Array.of(0xd9, 0xd9, 0xf7, 0xa0))).toBe('CBOR value');
+  });
+
+  it('lists the fields that are newer than the table, or malformed', () => {
+    const pod = stored('Pod', [
+      [
+        2,
+        [
+          [10, 7],
+          [999, 1],
+        ],
+      ],
+    ]);
+    expect(decodeStoredObject(pod)?.unknownFields).toEqual([
+      { path: 'spec.#10', value: 7n },
+      { path: 'spec.#999', value: 1n },
+    ]);
+  });
+
   it('that is nested without end does not break anything', () => {
     let bytes = encodeUtf8('end');
     for (let depth = 0; depth < 5_000; depth++) bytes = message([[1, bytes]]);
@@ -262,10 +283,12 @@ describe('an object of Kubernetes', () => {
       encodeUtf8('k8s\0'),
       message([
         [1, [[2, 'Pod']]],
-        [2, bytes],
+        [2, [[99, bytes]]],
       ]),
     ]);
-    expect(formatKubernetesValue(object)).toMatch(/bytes$/);
+    expect(formatKubernetesValue(object)).toMatch(/bytes$/m);
+    const json = `{"kind":"Widget","spec":${'['.repeat(9_000)}${']'.repeat(9_000)}}`;
+    expect(summarizeKubernetesValue(encodeUtf8(json))).toBeUndefined();
   });
 });
 
@@ -273,7 +296,5 @@ it.each(['constructor', '__proto__', 'valueOf', 'toString'])('the kind %s is lik
   const value = stored(kind, [[1, META]]);
   expect(summarizeKubernetesValue(value)).toBe(kind);
   expect(findKubernetesWriteTimeMs(value)).toBeUndefined();
-  expect(decodeKubernetesObject(value)?.valuesByPath).toEqual(
-    decodeKubernetesObject(stored('Widget', [[1, META]]))?.valuesByPath,
-  );
+  expect(decodeStoredObject(value)?.object).toMatchObject({ kind, metadata: { name: 'web' } });
 });
