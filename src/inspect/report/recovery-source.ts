@@ -179,7 +179,8 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   const facts = log.outcome?.states?.find(({ ok }) => ok)?.facts ?? [];
   const commitIndex = maxBigInt(BigInt(committedThrough), BigInt(findFact(facts, 'consistentIndex') ?? 0));
   const hasData = lastPosition !== undefined || commitIndex > 0n;
-  const canRunAlone = log.outcome?.asOnlyMember !== undefined || lacksOnlyMembership(log, summary);
+  const canRunAlone =
+    log.outcome?.asOnlyMember !== undefined || log.outcome?.isDataUsable === true || lacksOnlyMembership(log, summary);
   const isUsable = !isDamaged && hasData && (log.outcome?.ok !== false || canRunAlone);
   return { log, lastPosition, commitIndex, standing, isUsable };
 }

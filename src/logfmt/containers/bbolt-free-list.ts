@@ -19,7 +19,8 @@ export function* findFreeListProblem(meta: BoltMeta, usedPageIds: ReadonlySet<nu
   if (meta.freeListPageId === undefined) return undefined;
   const position = meta.freeListPageId * meta.pageSize;
   const header = yield { position, length: PAGE_HEADER_BYTES + PAGE_ID_BYTES };
-  if (header.length < PAGE_HEADER_BYTES + PAGE_ID_BYTES || (getUint32(header, 8) & 0xffff) !== FREE_LIST_FLAG)
+  const hasOwnId = header.length === PAGE_HEADER_BYTES + PAGE_ID_BYTES && getUint64(header, 0) === meta.freeListPageId;
+  if (!hasOwnId || (getUint32(header, 8) & 0xffff) !== FREE_LIST_FLAG)
     return 'its list of free pages is damaged: "invalid freelist page"';
   const headerCount = getUint32(header, 8) >>> 16;
   const count = headerCount === COUNT_OVERFLOW ? getUint64(header, PAGE_HEADER_BYTES) : headerCount;

@@ -44,12 +44,13 @@ export class TarReader {
         this.#paddingBytesLeft -= bytes.length;
       } else {
         this.#partialHeader = concatBytes([this.#partialHeader, bytes]);
-        if (this.#partialHeader.length === BLOCK_BYTES) this.#parseHeader(this.#partialHeader);
+        if (this.#partialHeader.length === BLOCK_BYTES) yield* this.#parseHeader(this.#partialHeader);
       }
     }
   }
 
-  #parseHeader(header: Uint8Array): void {
+  /** Yields one empty chunk for an empty file, which would otherwise go unnoticed. */
+  *#parseHeader(header: Uint8Array): Generator<TarChunk, void> {
     this.#partialHeader = EMPTY_BYTES;
     if (header.every((byte) => byte === 0)) {
       this.zeroBlockCount++;
@@ -64,5 +65,7 @@ export class TarReader {
     // The size is NaN if its field is not octal.
     this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#contentBytesLeft >= 0);
     this.#paddingBytesLeft = (BLOCK_BYTES - (this.#contentBytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;
+    const isEmptyFile = !this.isDamaged && this.#contentBytesLeft === 0 && !this.#fileName.endsWith('/');
+    if (isEmptyFile) yield { name: this.#fileName, bytes: EMPTY_BYTES };
   }
 }

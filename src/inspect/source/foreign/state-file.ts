@@ -188,7 +188,7 @@ async function checkBackup(
   const decompressionProblem = await decompressIntoChecker(path, checker, (bytes) => onProgress?.(bytes, totalBytes));
   if (!checker.mayBeBackup) return undefined;
   const report = checker.finish(decompressionProblem);
-  const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath) : ['Use another backup.'];
+  const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath, report.facts) : ['Use another backup.'];
   return { report: { file: path, ...report }, system: checker.program ?? 'hashicorp/raft', advice };
 }
 

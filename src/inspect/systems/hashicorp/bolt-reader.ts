@@ -1,5 +1,6 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { type BucketRoot, decodeBucketRoot } from '../../../logfmt/containers/bbolt-buckets.ts';
+import { findFreeListProblem } from '../../../logfmt/containers/bbolt-free-list.ts';
 import {
   type BoltItem,
   type BoltMeta,
@@ -45,17 +46,21 @@ export class BoltReader implements ForeignReader {
   #stableStoreValues: ReadonlyMap<string, Uint8Array> = new Map();
   /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
   #isGapAllowed = true;
+  #isFreeListDamaged = false;
   #fileBytes = 0;
   /** How many more bytes may be read. This budget stops the walk if a damaged tree has a cycle. */
   #readBudgetBytes = 0;
-  readonly #reportedDamagedPages = new Set<number>();
+  readonly #reportedDamageOffsets = new Set<number>();
+  /** The pages that the current walk has reached. None of them may be on the free list. */
+  readonly #usedPageIds = new Set<number>();
 
   constructor(visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
   }
 
   get facts(): readonly ForeignFact[] {
-    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE)];
+    const freeListFacts = this.#isFreeListDamaged ? [{ name: 'freeList', value: 'damaged' }] : [];
+    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE), ...freeListFacts];
   }
 
   *read({ fileBytes }: ForeignFile): ReadSteps<void> {
@@ -64,7 +69,7 @@ export class BoltReader implements ForeignReader {
     for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
       meta = yield* readBoltMeta();
       const lastEntryBefore = this.#lastEntry;
-      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMetaPages();
+      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMetadata(meta);
       if (this.#lastEntry !== lastEntryBefore) rereads = 0;
     }
     const detail =
@@ -72,7 +77,11 @@ export class BoltReader implements ForeignReader {
     this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: fileBytes, detail, fatal: meta === undefined });
   }
 
-  *#checkMetaPages(): ReadSteps<void> {
+  *#checkMetadata(meta: BoltMeta): ReadSteps<void> {
+    const freeListProblem = yield* findFreeListProblem(meta, this.#usedPageIds);
+    // A running server reuses the page of its free list, so only that of the latest transaction counts.
+    this.#isFreeListDamaged = freeListProblem !== undefined && (yield* isLatestTransaction(meta));
+    if (this.#isFreeListDamaged) this.#reportDamagedPage(meta.freeListPageId ?? 0, meta, freeListProblem);
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
@@ -82,6 +91,7 @@ export class BoltReader implements ForeignReader {
   *#readBuckets(meta: BoltMeta): ReadSteps<boolean> {
     // The budget is twice the file size, because a page with overflow is read twice: first only to learn its length.
     this.#readBudgetBytes = 2 * this.#fileBytes + meta.pageSize;
+    this.#usedPageIds.clear();
     const buckets: BoltItem[] = [];
     const startKey = new Uint8Array(0);
     const createCollector = (into: BoltItem[]) => (items: readonly BoltItem[]) => {
@@ -101,7 +111,9 @@ export class BoltReader implements ForeignReader {
     const logsBucket = findBucketRoot(buckets, 'logs');
     if (logsBucket === undefined) {
       const detail = 'it has no bucket "logs", so it is not from raft-boltdb';
-      this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: this.#fileBytes, detail, fatal: true });
+      // After a damaged page, the bucket may merely be unreachable.
+      if (this.#reportedDamageOffsets.size === 0)
+        this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: this.#fileBytes, detail, fatal: true });
       return true;
     }
     return yield* this.#walkTree(logsBucket, {
@@ -130,11 +142,13 @@ export class BoltReader implements ForeignReader {
       case 'damaged':
         if (!(yield* isLatestTransaction(walk.meta))) return false;
         this.#reportDamagedPage(typeof root === 'number' ? root : 0, walk.meta);
+        this.#isGapAllowed = true;
         return true;
     }
   }
 
   *#readPage(pageId: number, meta: BoltMeta, depth: number): ReadSteps<BoltPage> {
+    this.#usedPageIds.add(pageId);
     // Forward each read request by hand, to charge it to the budget.
     const steps = readBoltPage(pageId, meta);
     let step = steps.next();
@@ -176,14 +190,17 @@ export class BoltReader implements ForeignReader {
     return true;
   }
 
-  #reportDamagedPage(pageId: number, { pageSize }: BoltMeta): void {
-    if (this.#reportedDamagedPages.has(pageId)) return;
-    this.#reportedDamagedPages.add(pageId);
-    const offset = Math.min(pageId * pageSize, this.#fileBytes);
+  /** All pages after the end of the file are reported as one problem. */
+  #reportDamagedPage(pageId: number, { pageSize, pageCount }: BoltMeta, reason?: string): void {
+    const isCutOff = pageId < pageCount && (pageId + 1) * pageSize > this.#fileBytes;
+    const offset = isCutOff ? this.#fileBytes : Math.min(pageId * pageSize, this.#fileBytes);
+    if (this.#reportedDamageOffsets.has(offset)) return;
+    this.#reportedDamageOffsets.add(offset);
     const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
-    const detail = `page ${pageId} is damaged, and with it the entries that it has or leads to`;
+    const detail = isCutOff
+      ? `the file is cut short: its pages need ${pageCount * pageSize} bytes`
+      : (reason ?? `page ${pageId} is damaged, and with it the entries that it has or leads to`);
     this.#visitor.onProblem({ kind: 'damaged-page', ...region, detail, fatal: true });
-    this.#isGapAllowed = true;
   }
 }
 

@@ -48,7 +48,7 @@ function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
   return seconds === -UNIX_EPOCH_SECONDS ? undefined : Number(seconds) * 1_000 + Math.floor(nanoseconds / 1e6);
 }
 
-/** Returns the term and, if the server has voted in that term, its vote, as name-value pairs for a report. */
+/** Returns the term, the vote in that term, and the mark that Vault sets when it is removed from its cluster. */
 export function listStableStoreFacts(
   values: StableStoreValues,
   decodeNumber: (bytes: Uint8Array) => bigint | undefined,
@@ -57,5 +57,9 @@ export function listStableStoreFacts(
   const term = getNumber('CurrentTerm');
   const vote = values.get('LastVoteCand');
   const hasVoted = vote !== undefined && getNumber('LastVoteTerm') === term;
-  return [{ name: 'term', value: String(term) }, ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : [])];
+  return [
+    { name: 'term', value: String(term) },
+    ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : []),
+    ...(getNumber('removed') === 1n ? [{ name: 'removed', value: 'yes' }] : []),
+  ];
 }

@@ -15,6 +15,7 @@ const LOG: CheckedLog = {
   committedThrough: 61n,
   first: { index: 1n, term: 1n },
   last: { index: 61n, term: 3n },
+  readEntries: async () => {},
   readMembers: async () => new Map(),
 };
 

@@ -3,6 +3,7 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { tryParseJson } from '../../../../lib/json.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
+import { findFreeListProblem } from '../../../../logfmt/containers/bbolt-free-list.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
@@ -16,6 +17,8 @@ const REREADS_MAX = 20;
 export interface CatalogSegment {
   readonly id: number;
   readonly firstIndex: number;
+  /** The first entry that has not been deleted. Earlier entries stay in the file, but the server cannot read them. */
+  readonly minIndex: number;
   /** True for all but the last segment. A segment is sealed when it is full, or when a leader replaces its tail. */
   readonly isSealed: boolean;
 }
@@ -46,6 +49,7 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
+    if ((yield* findFreeListProblem(meta, new Set([meta.rootPageId]))) !== undefined) onDamage();
     // Start over if the server has changed the file during the read.
     if ((yield* readBoltMeta())?.transactionId !== meta.transactionId) continue;
     const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
@@ -64,10 +68,11 @@ function parseSegmentList(json: Uint8Array | undefined): readonly CatalogSegment
   return Array.isArray(segments) && !segments.includes(null) ? segments.map(toCatalogSegment) : undefined;
 }
 
-function toCatalogSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): CatalogSegment {
+function toCatalogSegment(segment: Readonly<Record<string, unknown>>): CatalogSegment {
   return {
     id: Number(segment.ID),
     firstIndex: Number(segment.BaseIndex),
+    minIndex: Number(segment.MinIndex),
     // An unsealed segment has Go's zero time, which is in the year 1.
     isSealed: !String(segment.SealTime).startsWith('0001-'),
   };

@@ -4,6 +4,7 @@ import type { Position } from '../../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader, ServerFiles } from '../../log-format.ts';
+import { createFact } from '../../log-format.ts';
 import { EntryDecoder } from '../entry-decoder.ts';
 import { listStableStoreFacts } from '../raft-log.ts';
 import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
@@ -38,8 +39,10 @@ export class RaftWalReader implements ForeignReader {
   get facts(): readonly ForeignFact[] {
     const decodeUint64LE = (bytes: Uint8Array) =>
       bytes.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true) : undefined;
+    const { firstIndex = 0, minIndex = 0 } = this.#loadedCatalog?.segments[0] ?? {};
     return [
       ...this.#decoder.facts,
+      ...(minIndex > firstIndex ? [createFact('deletedBefore', minIndex)] : []),
       ...listStableStoreFacts(this.#loadedCatalog?.stableStoreValues ?? new Map(), decodeUint64LE),
     ];
   }
@@ -78,13 +81,14 @@ export class RaftWalReader implements ForeignReader {
         return;
       }
       const searchOffset = batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES;
-      const nextOffset = yield* findNextBatch(window, searchOffset, dataEndOffset, budget);
+      const next = yield* findNextBatch(window, searchOffset, dataEndOffset, budget);
       // The bad batch may have been read in mid-write. If a later batch exists, that write has ended, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-      if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
-      this.#reportDamage({ offset, end: nextOffset ?? window.fileBytes }, file.isLast && nextOffset === undefined);
-      if (nextOffset === undefined) return;
-      offset = nextOffset;
+      if (next !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
+      const range = { offset, end: next?.offset ?? window.fileBytes };
+      this.#reportDamage(range, file.isLast && next === undefined, next?.index);
+      if (next === undefined) return;
+      offset = next.offset;
     }
   }
 
@@ -106,7 +110,7 @@ export class RaftWalReader implements ForeignReader {
   }
 
   /** raft-wal drops an incomplete last write, and does not notice earlier damage until it needs the entries. */
-  #reportDamage(range: Pick<ProblemRange, 'offset' | 'end'>, isAtLogEnd: boolean): void {
+  #reportDamage(range: Pick<ProblemRange, 'offset' | 'end'>, isAtLogEnd: boolean, nextIndex: bigint | undefined): void {
     const firstDamagedIndex = (this.#progress.lastEntry?.index ?? 0n) + 1n;
     this.#progress = { ...this.#progress, isGapAllowed: true };
     if (isAtLogEnd) {
@@ -114,8 +118,10 @@ export class RaftWalReader implements ForeignReader {
       this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
       return;
     }
+    const isDeleted = nextIndex !== undefined && nextIndex <= (this.#loadedCatalog?.segments[0]?.minIndex ?? 0);
     const detail = `the checksum of the entries that were written together from ${firstDamagedIndex} on does not match`;
-    this.#report({ kind: 'checksum-mismatch', ...range, detail, fatal: true });
+    const note = isDeleted ? '. The server has deleted them, and does not read them again' : '';
+    this.#report({ kind: 'checksum-mismatch', ...range, detail: detail + note, fatal: !isDeleted });
   }
 
   #report({ end, ...problem }: ProblemRange): void {
@@ -131,11 +137,13 @@ function* findNextBatch(
   fromOffset: number,
   dataEndOffset: number,
   budget: { bytesLeft: number },
-): ReadSteps<number | undefined> {
+): ReadSteps<{ readonly offset: number; readonly index: bigint | undefined } | undefined> {
   for (let offset = fromOffset; offset < dataEndOffset && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
     budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
     const batch = yield* readWalBatch(window, offset, budget);
-    if (batch?.isIntact === true) return offset;
+    if (batch?.isIntact !== true) continue;
+    const [frame] = batch.entryFrames;
+    return { offset, index: frame && decodeRaftWalEntry(frame.data)?.index };
   }
   return undefined;
 }
