@@ -3,7 +3,7 @@ import { TarReader } from '../../../logfmt/containers/tar.ts';
 import { createSha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
 import { createFact } from '../log-format.ts';
-import type { Program } from './command-summary.ts';
+import { type Program, quote } from './command-summary.ts';
 
 /** The files in a backup: the two files of a snapshot, and their checksums. */
 const META_FILE = 'meta.json';
@@ -12,6 +12,12 @@ const CHECKSUMS_FILE = 'SHA256SUMS';
 
 /** The checksums encrypted with Vault's key. Only Vault writes this file. */
 const SEALED_CHECKSUMS_FILE = 'SHA256SUMS.sealed';
+
+const FILE_NAMES: readonly string[] = [META_FILE, STATE_FILE, CHECKSUMS_FILE, SEALED_CHECKSUMS_FILE];
+
+/** Matches the ID of a root key whose key material `nomad operator snapshot save -redact` has removed. */
+const REDACTED_KEY_PATTERN = /KeyID.{2,3}[0-9a-f-]{36} \[REDACTED\]/s;
+const REDACTED_KEY_BYTES_MAX = 64;
 
 /** How much of each file is kept. The start of `state.bin` identifies the program; the other files fit entirely. */
 const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
@@ -32,6 +38,9 @@ export class BackupChecker {
   readonly #archive = new TarReader();
   readonly #files = new Map<string, ArchivedFile>();
   readonly #onStateChunk: (bytes: Uint8Array) => void;
+  /** The last bytes of `state.bin` so far, because a redacted key can span two chunks. */
+  #stateTail = '';
+  #isRedacted = false;
 
   constructor(onStateChunk: (bytes: Uint8Array) => void = () => {}) {
     this.#onStateChunk = onStateChunk;
@@ -41,7 +50,7 @@ export class BackupChecker {
     for (const { name, bytes } of this.#archive.feed(chunk)) {
       const { hash, prefix } = this.#files.get(name) ?? { hash: createSha256(), prefix: EMPTY_BYTES };
       hash.update(bytes);
-      if (name === STATE_FILE) this.#onStateChunk(bytes);
+      if (name === STATE_FILE) this.#feedState(bytes);
       const prefixExtension = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - prefix.length);
       this.#files.set(name, {
         hash,
@@ -50,9 +59,17 @@ export class BackupChecker {
     }
   }
 
-  /** False once the input is known not to be a backup, which is a tar archive that starts with `meta.json`. */
+  #feedState(bytes: Uint8Array): void {
+    this.#onStateChunk(bytes);
+    const text = this.#stateTail + Buffer.from(bytes).toString('latin1');
+    this.#isRedacted ||= REDACTED_KEY_PATTERN.test(text);
+    this.#stateTail = text.slice(-REDACTED_KEY_BYTES_MAX);
+  }
+
+  /** False once the input is known not to be a backup, which is a tar archive that starts with one of its files. */
   get mayBeBackup(): boolean {
-    return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(META_FILE);
+    if (this.#files.size === 0) return !this.#archive.isDamaged;
+    return FILE_NAMES.some((name) => this.#files.has(name) || this.#files.has(`./${name}`));
   }
 
   get program(): Program | undefined {
@@ -67,26 +84,33 @@ export class BackupChecker {
   finish(readFailure: string | undefined): StateReport {
     const { program } = this;
     const problems = readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
+    const redactedFacts = this.#isRedacted && program === 'Nomad' ? [createFact('redacted', 'yes')] : [];
     return {
       ok: problems.length === 0,
-      facts: [...(program === undefined ? [] : [{ name: 'program', value: program }]), ...this.#listMetadataFacts()],
+      facts: [
+        ...(program === undefined ? [] : [{ name: 'program', value: program }]),
+        ...this.#listMetadataFacts(),
+        ...redactedFacts,
+      ],
       problems,
     };
   }
 
+  /** Consul, Nomad and Vault reject any other file in the archive, and any other line in `SHA256SUMS`. */
   #checkFiles(): readonly string[] {
-    const checksumsByName = new Map(
-      decodeUtf8(this.#getFilePrefix(CHECKSUMS_FILE))
-        .split('\n')
-        // Each line has 64 hex digits, two spaces and a file name.
-        .map((line) => [line.slice(66), line.slice(0, 64)]),
-    );
-    return [META_FILE, STATE_FILE, CHECKSUMS_FILE].flatMap((name) => {
-      const file = this.#files.get(name);
-      if (file === undefined) return `it has no ${name}`;
-      return name === CHECKSUMS_FILE || file.hash.digest('hex') === checksumsByName.get(name)
-        ? []
-        : `the checksum of ${name} does not match`;
+    const otherName = [...this.#files.keys()].find((name) => !FILE_NAMES.includes(name));
+    if (otherName !== undefined) return [`it has the file ${quote(otherName)}, which its program rejects`];
+    const missingNames = [META_FILE, STATE_FILE, CHECKSUMS_FILE].filter((name) => !this.#files.has(name));
+    if (missingNames.length > 0) return missingNames.map((name) => `it has no ${name}`);
+    const lines = decodeUtf8(this.#getFilePrefix(CHECKSUMS_FILE)).trimEnd().split('\n');
+    // Each line has a checksum, spaces and a file name.
+    const checksums = lines.map((line) => line.trim().split(/\s+/));
+    if (checksums.some(([, name]) => name !== META_FILE && name !== STATE_FILE))
+      return [`its ${CHECKSUMS_FILE} has a line that is not for ${META_FILE} or ${STATE_FILE}`];
+    return [META_FILE, STATE_FILE].flatMap((name) => {
+      const listed = new Set(checksums.filter((fields) => fields[1] === name).map(([sum]) => sum?.toLowerCase()));
+      const isMatch = listed.size === 1 && listed.has(this.#files.get(name)?.hash.digest('hex'));
+      return isMatch ? [] : `the checksum of ${name} does not match`;
     });
   }
 
