@@ -94,6 +94,8 @@ export interface CheckedLog {
   readonly last: Position | undefined;
   /** Reads the log and its newest snapshot again, and returns the members that they describe, by ID. */
   readMembers(): Promise<ReadonlyMap<string, ForeignMember>>;
+  /** Reads the log again, and passes each valid entry to `onEntry`. */
+  readEntries(onEntry: ForeignLogVisitor['onEntry']): Promise<void>;
 }
 
 /** The result of checking a server's database or a backup of it. */
@@ -117,8 +119,12 @@ export interface RestorableState {
 export interface StartupDiagnosis {
   /** The reports of the databases and snapshots that were checked, by path. */
   readonly stateReports: ReadonlyMap<string, StateReport>;
+  /** Metadata that the log lacks and the other files have, such as the servers in a snapshot. */
+  readonly facts?: readonly ForeignFact[];
   /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
+  /** Whether the failure lies outside the log and the state, as in `node-id`, so a cluster can still recover from them. */
+  readonly isDataUsable?: boolean;
   /** If nothing is wrong: a sentence that says so, such as `Nomad would start.` */
   readonly verdict?: string | undefined;
   /** What could still keep the server from working, because the files do not show it. Set with `verdict`. */

@@ -58,16 +58,21 @@ export class ForeignSource implements LogSource {
     const scanResult = yield* verifyForeignLog(this.#location, options);
     // A format without a `layout` keeps its entire log in one file.
     const hasAllFiles = this.#format.layout === undefined || this.#location.kind === 'directory';
-    const checkedLog = { ...scanResult, hasAllFiles, readMembers: () => this.#readMembers() };
+    const checkedLog: CheckedLog = {
+      ...scanResult,
+      hasAllFiles,
+      readMembers: () => this.#readMembers(),
+      readEntries: (onEntry) => new ForeignScan(this.#location, { onEntry }).readAll(),
+    };
     const directory = dirname(this.#location.segments[0].path);
     const files = createServerFiles(directory);
-    const { stateReports, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
-    const ok =
-      checkedLog.ok && diagnosis.failure === undefined && [...stateReports.values()].every((state) => state.ok);
+    const { stateReports, facts = [], failure, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
+    const ok = checkedLog.ok && failure === undefined && [...stateReports.values()].every((state) => state.ok);
     return {
       ok,
-      summary: { system: this.system, facts: checkedLog.facts },
+      summary: { system: this.system, facts: [...checkedLog.facts, ...facts] },
       states: [...stateReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
+      failure,
       ...diagnosis,
     };
   }
@@ -148,7 +153,7 @@ export class ForeignSource implements LogSource {
 export async function* verifyForeignLog(
   location: LogLocation,
   { onProgress }: VerifyOptions = {},
-): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'hasAllFiles'>> {
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'readEntries' | 'hasAllFiles'>> {
   const totalBytes = await readLogSize(location);
   let reportBuilder = new SegmentReportBuilder();
   const scan = new ForeignScan(location, {

@@ -1,122 +1,162 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { findUnusedName } from '../log-format.ts';
+import { type ForeignFact, findFact, findUnusedName } from '../log-format.ts';
 import type { Program } from './command-summary.ts';
-import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
+import { COMMANDS_BY_PROGRAM, requireVariable, suggestRestore } from './operator-commands.ts';
+import type { StartupState } from './snapshots.ts';
+
+const UNKNOWN_DATA_DIRECTORY = requireVariable('DATA_DIR', 'the directory that contains raft');
+const UNKNOWN_ID = requireVariable('NODE_ID', 'the node ID of that server');
+const UNKNOWN_BACKUP = requireVariable('BACKUP', 'the backup file');
+
+export interface Peer {
+  readonly id: string;
+  readonly address: string;
+}
 
 /** What a server's files show about it. */
 export interface ServerDetails {
   readonly id?: string | undefined;
+  /** The servers of its cluster, as far as they are known. */
+  readonly servers?: readonly Peer[];
   /** Whether it is certainly the only server of its cluster. */
   readonly isOnlyServer?: boolean;
   /** The data directory, quoted for a shell; undefined if the log is a copy outside of one. */
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
   readonly existingFileNames: readonly string[];
-  /** The path of an intact `vault.db` or of the newest snapshot, relative to the data directory. */
-  readonly localStatePath?: string | undefined;
+  /** Its `vault.db` or newest snapshot. */
+  readonly state?: Pick<StartupState, 'path' | 'index' | 'timeMs'>;
+  /** The index of the last readable entry of its log. */
+  readonly lastIndex?: bigint | undefined;
 }
 
 /** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {
-  const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
-  const { id, isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY', localStatePath } = server;
-  const resetSteps = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
-  const localStateSteps =
-    localStatePath === undefined ? undefined : suggestLocalStateRecovery(program, { ...server, localStatePath });
-  const recoverySummary =
-    localStateSteps === undefined ? 'restore the last backup' : describeLocalStateRecovery(program);
-  if (isOnlyServer)
-    return [
-      `It is the only server, so ${recoverySummary}. With ${program} stopped:`,
-      ...indent(localStateSteps ?? [...resetSteps, ...restoreNewCluster('BACKUP')]),
-    ];
+  const { statePaths, removePeer, joinSteps, restoreNewCluster } = COMMANDS_BY_PROGRAM[program];
+  const { id, isOnlyServer, state } = server;
+  const moveAside = suggestMoveAside(statePaths, server).command;
+  const suggestBackupRecovery = (condition: string) => [
+    `${condition} start a new cluster from the last backup. All later writes are lost. With ${program} stopped:`,
+    ...indent([`test -s ${UNKNOWN_BACKUP} && ${moveAside}`, `# Start ${program}.`, ...restoreNewCluster('"$BACKUP"')]),
+  ];
+  const suggestOwnRecovery = (condition: string) =>
+    state?.path === undefined
+      ? suggestBackupRecovery(condition)
+      : suggestLocalStateRecovery(program, server, condition);
+  if (isOnlyServer) return suggestOwnRecovery('It is the only server, so');
   return [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
-    `  ${removePeer(id === undefined ? 'ID' : quoteShellArg(id))}${id === undefined ? `   # ${idLocationHint}` : ''}`,
+    `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
     `Then here, with ${program} stopped:`,
-    ...indent([...resetSteps, ...joinSteps]),
-    `If most of them are lost, but one is whole, let that one go on alone. On it, with ${program} stopped:`,
-    `  ${suggestPeersFile(directory, port)}`,
-    `  # Start ${program}. Then replace the others as above.`,
-    ...(localStateSteps === undefined
-      ? ['If none is whole, begin a new cluster with the last backup:']
-      : [
-          `If none is whole, or this is the only one, ${recoverySummary}. With ${program} stopped:`,
-          ...indent(localStateSteps),
-          'If only a backup is left, begin a new cluster with that:',
-        ]),
-    ...indent(restoreNewCluster('BACKUP')),
+    ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
+    `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
+    ...indent([...suggestSurvivorRecovery(program, server), `# Start ${program}. Then replace the others as above.`]),
+    ...suggestOwnRecovery('If none is intact, or this is the only one,'),
+    ...(state?.path === undefined ? [] : suggestBackupRecovery('If only a backup is left,')),
   ];
 }
 
-/** Summarizes the recovery from a server's own state. Consul and Nomad use a snapshot, which may be out of date. */
-export function describeLocalStateRecovery(program: Program): string {
-  return program === 'Vault'
-    ? 'go on with vault.db, which has its data'
-    : 'begin anew with its last snapshot, or with a backup if that is newer';
+/** Returns one command for each server that may be the survivor. Each does nothing on any other server. */
+function suggestSurvivorRecovery(program: Program, server: ServerDetails): readonly string[] {
+  const { id: ownId, servers = [], dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
+  const others = servers.filter(({ id }) => id !== ownId);
+  if (others.length === 0) return [suggestPeersFile(server, {})];
+  // Vault usually has its ID only in its configuration.
+  const testId = (id: string) =>
+    program === 'Vault' ? `test ${UNKNOWN_ID} = ${id}` : `grep -qx ${id} ${directory}/node-id`;
+  return others.map((peer) => `${testId(quoteShellArg(peer.id))} && ${suggestPeersFile(server, peer)}`);
 }
 
 /** Returns the steps that restart a server as a cluster of one, from its snapshot or `vault.db`. */
 export function suggestLocalStateRecovery(
   program: Program,
-  server: ServerDetails & { readonly localStatePath: string },
+  server: ServerDetails,
+  condition: string,
 ): readonly string[] {
-  const { statePaths, startFromStateSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
-  const { isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY' } = server;
+  const { startFromStateSteps, restoreNewCluster } = COMMANDS_BY_PROGRAM[program];
+  const { id, isOnlyServer, servers, state, dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
+  const { asideDirectory, command: moveAside } = suggestMoveAside(['raft'], server);
+  const suffix = `${describeLostWrites(server)} With ${program} stopped:`;
   // Vault can start directly from `vault.db`. Consul and Nomad need the snapshot packed as a backup.
   if (startFromStateSteps !== undefined) {
-    const raftDirectory = `${directory}/raft`;
-    const peersFileSteps = [
-      `mkdir ${raftDirectory} && chown --reference=${directory} ${raftDirectory}`,
-      // `vault.db` lists the other servers too. Without `peers.json`, this server would wait for them.
-      suggestPeersFile(directory, port),
+    // `vault.db` lists the other servers too. Without `peers.json`, this server would wait for them.
+    const peersFileCommands = [
+      `peers=${formatPeersArgument(servers?.find((peer) => peer.id === id) ?? {})}`,
+      moveAside,
+      `mkdir ${directory}/raft && chown --reference=${directory} ${directory}/raft`,
+      `echo "$peers" > ${directory}/raft/peers.json`,
     ];
     return [
-      ...suggestMoveAside(['raft'], server).lines,
-      ...(isOnlyServer ? [] : peersFileSteps),
-      ...startFromStateSteps,
+      `${condition} continue with vault.db, unless a backup is newer. ${suffix}`,
+      ...indent([isOnlyServer ? moveAside : peersFileCommands.join(' && '), ...startFromStateSteps]),
     ];
   }
-  const { asideDirectory, lines } = suggestMoveAside(statePaths, server);
-  const snapshotDirectory = `${asideDirectory}/${server.localStatePath}`;
+  const snapshotDirectory = `${asideDirectory}/${state?.path}`;
   const files = 'meta.json state.bin';
   return [
-    ...lines,
-    // Without -b1, tar pads the archive with zeros, which Consul and Nomad reject.
-    `(cd ${snapshotDirectory} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
-    `# Start ${program}, and wait until it is leader.`,
-    ...restoreNewCluster(`${snapshotDirectory}/state.snap`),
+    `${condition} start a new cluster from its last snapshot, or from a backup if that is newer. ${suffix}`,
+    ...indent([
+      `${moveAside} &&`,
+      // Without -b1, tar pads the archive with zeros, which Consul and Nomad reject.
+      `(cd ${snapshotDirectory} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
+      `# Start ${program}${isOnlyServer ? '' : ' with bootstrap_expect = 1'}, and wait until it is leader.`,
+      ...restoreNewCluster(`${snapshotDirectory}/state.snap`),
+    ]),
   ];
 }
 
-/** Returns the command that writes a `peers.json` with this server as the only member. */
-function suggestPeersFile(directory: string, port: number): string {
-  return `echo '[{"id":"ITS-ID","address":"ITS-ADDRESS:${port}"}]' > ${directory}/raft/peers.json`;
+function describeLostWrites({ state, lastIndex = 0n }: ServerDetails): string {
+  const { index = 0n, timeMs } = state ?? {};
+  const time = timeMs === undefined ? '' : ` (${new Date(timeMs).toJSON()})`;
+  const entries = lastIndex > index ? `, among them its log from entry ${index + 1n} to ${lastIndex}` : '';
+  return `Any writes after entry ${index}${time} are lost${entries}.`;
 }
 
-/** Returns the commands that move the state files into a new subdirectory, and the path of that subdirectory. */
-function suggestMoveAside(
-  statePaths: readonly string[],
-  { dataDirectory: directory = 'DATA-DIRECTORY', existingFileNames }: ServerDetails,
-): { readonly asideDirectory: string; readonly lines: readonly string[] } {
+/** Returns the command that makes a server the only member. That empties its log, so the command keeps a copy. */
+export function suggestPeersFile(server: ServerDetails, peer: Partial<Peer>): string {
+  const { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
+  const copy = `cp -a ${directory}/raft ${directory}/raft-copy-$(date +%s)`;
+  return `${copy} && echo ${formatPeersArgument(peer)} > ${directory}/raft/peers.json`;
+}
+
+/** Returns the content of a `peers.json` with one server, as a shell argument. */
+function formatPeersArgument({ id, address }: Partial<Peer>): string {
+  const unknownAddress = requireVariable('RAFT_ADDRESS', 'its HOST:PORT for Raft');
+  if (id === undefined) return `'[{"id":"'${UNKNOWN_ID}'","address":"'${unknownAddress}'"}]'`;
+  if (address === undefined) return `${quoteShellArg(`[{"id":"${id}","address":"`)}${unknownAddress}'"}]'`;
+  return quoteShellArg(JSON.stringify([{ id, address }]));
+}
+
+/** Returns the command that moves files into a new subdirectory, and the path of that subdirectory. */
+export function suggestMoveAside(
+  paths: readonly string[],
+  { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames }: ServerDetails,
+): { readonly asideDirectory: string; readonly command: string } {
   const isPresent = (name: string) => existingFileNames.includes(name);
-  const pathArguments = (statePaths.some(isPresent) ? statePaths.filter(isPresent) : statePaths)
+  const pathArguments = (paths.some(isPresent) ? paths.filter(isPresent) : paths)
     .map((name) => `${directory}/${name}`)
     .join(' ');
   const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
-  return { asideDirectory, lines: [`mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`] };
+  return { asideDirectory, command: `mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/` };
 }
 
 function indent(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
 }
 
-export function suggestBackupRestore(program: Program | undefined, quotedPath: string): readonly string[] {
-  const commandSets = program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
+export function suggestBackupRestore(
+  program: Program | undefined,
+  quotedPath: string,
+  facts: readonly ForeignFact[] = [],
+): readonly string[] {
+  if (findFact(facts, 'redacted') !== undefined)
+    return ['Do not restore it. It was saved with -redact and lacks the root keys, so no variable could be read.'];
+  const programs = program === undefined ? (['Consul', 'Nomad', 'Vault'] as const) : [program];
+  const forceHint = (each: Program) => (each === 'Vault' ? '   # with -force if the cluster has other keys' : '');
   return [
-    'This gives a running cluster its state:',
-    ...commandSets.map((commands) => `  ${commands.restoreRunningCluster(quotedPath)}`),
+    'This saves the data of a running cluster, and then replaces it with the backup:',
+    ...indent(programs.map((each) => suggestRestore(each, quotedPath) + forceHint(each))),
   ];
 }

@@ -1,14 +1,13 @@
 // Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
 // replays the log: the newest snapshot, or `vault.db`.
 
-import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { ReadSteps } from '../../../logfmt/window.ts';
-import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
-import { type ServerDetails, suggestServerReplacement } from './advice.ts';
+import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
+import { type Peer, type ServerDetails, suggestServerReplacement } from './advice.ts';
 import type { Program } from './command-summary.ts';
-import type { StartupState } from './snapshots.ts';
-import { checkSnapshots } from './snapshots.ts';
+import { checkMemberFiles, readNodeId } from './member-files.ts';
+import { checkPendingEntries } from './pending-entries.ts';
+import { checkSnapshots, type StartupState } from './snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
@@ -42,51 +41,91 @@ export async function diagnoseHashicorpStartup(
       : await checkSnapshots(raftDirectory, files);
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
+  const pending = await checkPendingEntries(log, program, state.index);
+  const serverList = pending.servers ?? state.servers ?? findFact(log.facts, 'servers');
+  const facts = serverList && !findFact(log.facts, 'servers') ? [createFact('servers', serverList)] : [];
+  const isListReliable = log.ok || (program === 'Vault' && state.path !== undefined);
+  const server: ServerDetails = {
+    ...identifyServer(await readNodeId(raftDirectory, files), serverList, program, isListReliable),
+    dataDirectory: findQuotedDataDirectory(files),
+    existingFileNames,
+    state,
+    lastIndex: log.last?.index,
+  };
   const failureBesidesDamage = log.hasAllFiles
     ? (store.failure ??
       (program === 'Vault' ? findMissingVaultState(log, files, state) : undefined) ??
       findStateFailure(log, state, isOutsideDataDirectory) ??
       (await findLogBehindState(log, state, store)))
     : undefined;
-  const damageConsequence =
-    log.first === undefined ? 'would not start, because its log is damaged' : store.damageConsequence;
-  const failure = failureBesidesDamage ?? (log.ok ? undefined : damageConsequence);
-  if (failure === undefined) {
-    const intactReports = [...state.reports].filter(([, { ok }]) => ok);
-    const damagedReports = [...state.reports].filter(([, { ok }]) => !ok);
-    const fallbackText = state.index === undefined ? 'from its log' : 'with the one before';
-    const damageWarnings = damagedReports.map(
+  const failure = failureBesidesDamage ?? (log.ok ? pending.failure : describeDamage(log, store));
+  if (failure !== undefined) {
+    const advice =
+      program === undefined
+        ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
+        : suggestServerReplacement(program, server);
+    return { stateReports: state.reports, facts, failure: `${program ?? 'The server'} ${failure}.`, advice };
+  }
+  const stateReports = new Map([...state.reports].filter(([, { ok }]) => ok));
+  const missingFiles = describeMissingFiles(log, state, program);
+  const warnings = [...describeSkippedSnapshots(state, raftDirectory), ...missingFiles];
+  if (program === undefined || missingFiles.length > 0) return { stateReports, facts, advice: warnings };
+  const member = await checkMemberFiles({ program, server, log, files, raftDirectory });
+  const advice = [...warnings, ...member.advice];
+  const isDataUsable = findFact(log.facts, 'removed') === undefined;
+  if (member.failure !== undefined)
+    return { stateReports, facts, failure: `${program} ${member.failure}.`, isDataUsable, advice };
+  const notChecked = [
+    ...['its configuration', 'certificates', 'file permissions', 'the network'],
+    program === 'Vault' ? 'the encrypted values' : 'the values inside commands',
+    ...(server.id === undefined && program !== 'Vault' ? ['its ID (node-id is not here)'] : []),
+    ...pending.notChecked,
+  ];
+  return {
+    stateReports,
+    facts,
+    verdict: describeStart(program, (member.peers ?? server.servers)?.length),
+    notChecked,
+    advice,
+  };
+}
+
+function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): string {
+  if (first === undefined) return 'would not start, because its log is damaged';
+  if (findFact(facts, 'freeList') === undefined) return store.damageConsequence;
+  return 'would panic when it opens or writes raft.db, because the list of free pages is damaged';
+}
+
+function describeStart(program: Program, serverCount: number | undefined): string {
+  const conditions = [
+    ...(program === 'Vault' ? ['it is unsealed'] : []),
+    ...(serverCount === 1 ? [] : ['most servers of its cluster run']),
+  ];
+  return `${program} would start and serve${conditions.length === 0 ? '' : ` once ${conditions.join(' and ')}`}.`;
+}
+
+function describeSkippedSnapshots({ reports, index }: StartupState, raftDirectory: string): readonly string[] {
+  const fallbackText = index === undefined ? 'from its log' : 'with the one before';
+  return [...reports]
+    .filter(([, { ok }]) => !ok)
+    .map(
       ([path, { problems }]) =>
         `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallbackText}.`,
     );
-    return {
-      stateReports: new Map(intactReports),
-      advice: [...damageWarnings, ...describeMissingFiles(log, state, program)],
-    };
-  }
-  const server = { ...(await collectServerDetails(log, files, { state, store, program })), existingFileNames };
-  const advice =
-    program === undefined
-      ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
-      : suggestServerReplacement(program, server);
-  return { stateReports: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
 }
 
 /** Returns why a server with an intact log would not start: its state is damaged, or ends before the log starts. */
 function findStateFailure(
-  { first: firstEntry }: CheckedLog,
+  { first, facts }: CheckedLog,
   { reports, index: stateIndex, preventsStart }: StartupState,
   isOutsideDataDirectory: boolean,
 ): string | undefined {
   if (preventsStart) return 'would not start, because its state is damaged';
-  if (
-    firstEntry === undefined ||
-    firstEntry.index <= (stateIndex ?? 0n) + 1n ||
-    (reports.size === 0 && isOutsideDataDirectory)
-  )
-    return undefined;
+  // raft-wal keeps deleted entries in its first file.
+  const firstIndex = BigInt(findFact(facts, 'deletedBefore') ?? first?.index ?? 0n);
+  if (firstIndex <= (stateIndex ?? 0n) + 1n || (reports.size === 0 && isOutsideDataDirectory)) return undefined;
   const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state ends with entry ${stateIndex}`;
-  return `would not start: ${stateText}, but its log begins with entry ${firstEntry.index}`;
+  return `would not start: ${stateText}, but its log begins with entry ${firstIndex}`;
 }
 
 /**
@@ -151,23 +190,21 @@ function inferProgramFromFiles(
   return raftFileNames.includes('version') ? 'Nomad' : 'Consul';
 }
 
-async function collectServerDetails(
-  { ok: isLogIntact, facts, last }: CheckedLog,
-  files: ServerFiles,
-  context: { readonly state: StartupState; readonly store: LogStoreDetails; readonly program: Program | undefined },
-): Promise<Omit<ServerDetails, 'existingFileNames'>> {
-  const { state, store, program } = context;
-  const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  // A log that is damaged or behind the state may lack servers that joined later. Vault's state lists the servers too.
-  const isLogUpToDate = isLogIntact && (last?.index ?? 0n) >= (state.index ?? 0n);
-  const stateServers = isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
-  const servers = ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
-  return {
-    id,
-    isOnlyServer: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
-    dataDirectory: findQuotedDataDirectory(files),
-    localStatePath: state.path,
-  };
+/** `isListReliable` is false if servers may have joined in entries that are damaged. */
+function identifyServer(
+  nodeId: string | undefined,
+  serverList: string | undefined,
+  program: Program | undefined,
+  isListReliable: boolean,
+): Pick<ServerDetails, 'id' | 'servers' | 'isOnlyServer'> {
+  const servers = (serverList ? serverList.split(', ') : []).map((text): Peer => {
+    const [id = '', address = ''] = text.split(' at ');
+    return { id, address };
+  });
+  const isListed = servers.some(({ id }) => id === nodeId);
+  // Vault ignores the file `node-id` if its configuration has an ID.
+  const id = program === 'Vault' && !isListed ? undefined : nodeId;
+  return { id, servers, isOnlyServer: isListReliable && servers.length === 1 && (id === undefined || isListed) };
 }
 
 /** Returns the data directory, quoted for a shell, or undefined if the log is not inside `raft`. */
@@ -175,8 +212,4 @@ export function findQuotedDataDirectory({ directory }: ServerFiles): string | un
   return RAFT_DIRECTORY_PATTERN.test(directory)
     ? quoteShellArg(directory.replace(RAFT_DIRECTORY_PATTERN, '') || '.')
     : undefined;
-}
-
-function* readText(fileBytes: number): ReadSteps<string | undefined> {
-  return tryDecodeUtf8(yield { position: 0, length: fileBytes });
 }

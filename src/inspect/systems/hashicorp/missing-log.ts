@@ -1,5 +1,5 @@
 import type { MissingLogCase, ServerFiles } from '../log-format.ts';
-import { describeLocalStateRecovery, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
+import { suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 import { findQuotedDataDirectory } from './diagnose-startup.ts';
 import { checkSnapshots } from './snapshots.ts';
 
@@ -13,27 +13,25 @@ export const MISSING_RAFT_DB_CASES: readonly MissingLogCase[] = PEERS_INFO_PATHS
   suggestRecovery: suggestRecoveryWithoutLog,
 }));
 
-/** Paths in `files` are relative to the `raft` directory. `localStatePath` is the newest intact snapshot, if any. */
+/** Paths in `files` are relative to the `raft` directory. */
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
-  const { path: localStatePath, preventsStart } = await checkSnapshots('.', files);
+  const state = await checkSnapshots('.', files);
   // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
   const dataDirectory = findQuotedDataDirectory(files);
-  const server = { dataDirectory, existingFileNames: await files.list('..') };
-  if (preventsStart)
+  const server = { dataDirectory, existingFileNames: await files.list('..'), state };
+  if (state.preventsStart)
     return [
       `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,
-      ...suggestServerReplacement(program, { ...server, localStatePath }),
+      ...suggestServerReplacement(program, server),
     ];
   const restartAdvice =
     'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
-  if (localStatePath === undefined)
-    return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
+  if (state.path === undefined) return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
   // A sole server must not start with its snapshots in place: it would restart from term 1, and later delete its new
   // snapshots because the old ones have a higher term. That loses the entries in between.
   return [
     restartAdvice,
-    `If it is the only one, do not start it yet, but ${describeLocalStateRecovery(program)}. With ${program} stopped:`,
-    ...suggestLocalStateRecovery(program, { ...server, localStatePath }).map((line) => `  ${line}`),
+    ...suggestLocalStateRecovery(program, server, 'If it is the only one, do not start it yet, but'),
   ];
 }

@@ -10,7 +10,7 @@ import type { ServerFiles, StateReport } from '../log-format.ts';
 import { formatServerList } from './entry-decoder.ts';
 
 /** Matches `TERM-INDEX-MILLISECONDS`. A directory with another name is an unfinished snapshot. */
-const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-\d+$/;
+const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-(\d+)$/;
 
 /** The snapshot or database that a server loads on startup, before it replays the later entries. */
 export interface StartupState {
@@ -20,6 +20,8 @@ export interface StartupState {
   readonly path: string | undefined;
   /** The index of the last entry applied to the state; undefined if there is no intact state. */
   readonly index: bigint | undefined;
+  /** When the snapshot was taken. `vault.db` records no time. */
+  readonly timeMs?: number;
   /** Whether the server would exit at startup, because it finds a snapshot or database, but no intact one. */
   readonly preventsStart: boolean;
   /** The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown. */
@@ -43,18 +45,19 @@ interface Snapshot extends Position {
   readonly name: string;
   /** The path relative to the log directory. */
   readonly path: string;
+  readonly timeMs: number;
 }
 
-/** Lists the snapshots, newest first. */
+/** Lists the snapshots, newest first, in the server's order: by term, then index, then time. */
 export async function listHashicorpSnapshots(raftDirectory: string, files: ServerFiles): Promise<readonly Snapshot[]> {
   const directory = `${raftDirectory}/snapshots`;
   return (await files.list(directory))
     .flatMap((name) => {
-      const [, term, index] = SNAPSHOT_NAME_PATTERN.exec(name) ?? [];
+      const [, term, index, time] = SNAPSHOT_NAME_PATTERN.exec(name) ?? [];
       if (term === undefined || index === undefined) return [];
-      return { name, path: `${directory}/${name}`, term: BigInt(term), index: BigInt(index) };
+      return { name, path: `${directory}/${name}`, term: BigInt(term), index: BigInt(index), timeMs: Number(time) };
     })
-    .sort((a, b) => (a.index < b.index ? 1 : -1));
+    .sort((a, b) => Number(b.term - a.term) || Number(b.index - a.index) || b.timeMs - a.timeMs);
 }
 
 /** Checks the snapshots like a starting server: it loads the newest intact one, and ignores any without metadata. */
@@ -62,7 +65,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
   let preventsStart = false;
-  for (const { name, path, index } of await listHashicorpSnapshots(raftDirectory, files)) {
+  for (const { name, path, index, timeMs } of await listHashicorpSnapshots(raftDirectory, files)) {
     const meta = await files.read(`${path}/meta.json`, readSnapshotMeta);
     const problem = await findSnapshotProblem(path, files, meta);
     // A running server may just have deleted this old snapshot.
@@ -70,7 +73,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
     const facts = [{ name: 'index', value: String(index) }];
     reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
     if (problem === undefined)
-      return { reports, path: `raft/snapshots/${name}`, index, preventsStart: false, servers: meta?.servers };
+      return { reports, path: `raft/snapshots/${name}`, index, timeMs, preventsStart: false, servers: meta?.servers };
     preventsStart ||= meta !== undefined;
   }
   return { reports, path: undefined, index: undefined, preventsStart };

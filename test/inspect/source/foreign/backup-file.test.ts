@@ -26,7 +26,7 @@ describe('a backup of', () => {
     const facts = Object.fromEntries(state?.report.facts.map((fact) => [fact.name, fact.value]) ?? []);
     expect(facts).toEqual({ program, index, term, stateBytes });
     expect(state).toMatchObject({ report: { ok: true, problems: [] }, system: program });
-    expect(state?.advice.at(-1)).toContain(`  ${command}`);
+    expect(state?.advice.at(-1)).toContain(` save before-restore-$(date +%s).snap && ${command}`);
   });
 });
 
@@ -75,6 +75,25 @@ describe('a backup', () => {
       ok: false,
       problems: [expect.stringContaining('tar -b1')],
     });
+  });
+
+  it('has no other file', async () => {
+    const archive = gunzipSync(whole);
+    const otherFile = Buffer.from(archive.subarray(0, 1024));
+    otherFile.write('nope\0');
+    const repacked = Buffer.concat([archive.subarray(0, -1024), otherFile, archive.subarray(-1024)]);
+    expect((await verdictOn(gzipSync(repacked)))?.problems).toEqual([expect.stringContaining('the file "nope"')]);
+  });
+
+  it('has no sum of another file', async () => {
+    const archive = gunzipSync(whole);
+    archive.write('nope.json', archive.lastIndexOf('meta.json'));
+    expect((await verdictOn(gzipSync(archive)))?.problems).toEqual([expect.stringContaining('SHA256SUMS has a line')]);
+  });
+
+  it('that Nomad has redacted is intact, but not for restoring', async () => {
+    const { ok, advice } = (await verdictOn(readFileSync(join(BACKUPS, 'nomad-redacted.snap')))) ?? {};
+    expect({ ok, advice }).toEqual({ ok: true, advice: [expect.stringMatching(/^Do not restore it.* -redact/)] });
   });
 
   it('is not every compressed file', async () => {

@@ -162,6 +162,7 @@ describe('whether a server would start', () => {
     const { ok, failure, text } = await verdictOn('consul', async (dir) => {
       await cp(join(FIXTURES, 'raft-boltdb/consul.db'), join(dir.path, 'raft/raft.db'));
       await rm(join(dir.path, 'raft/snapshots'), { recursive: true });
+      await rm(join(dir.path, 'node-id'));
       await dir.write(`${NEWEST}/meta.json`, new Uint8Array());
     });
     expect([ok, failure]).toEqual([true, undefined]);
@@ -176,7 +177,7 @@ describe('whether a server would start', () => {
     const { failure, text } = await verdictOn('vault/v1', meta);
     expect(failure).toBe('Vault would not start, because its state is damaged.');
     expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
-    expect(text).toContain('  vault operator raft remove-peer ID   # its id is node_id in its configuration\n');
+    expect(text).toMatch(/ {2}vault operator raft remove-peer "\$\{NODE_ID:\?/);
   });
 
   it('cannot be known without vault.db, which is not there in a copy of the log', async () => {
@@ -236,11 +237,11 @@ describe('whether a server would start', () => {
       code: 'no-such-file',
       suggestions: [
         expect.stringContaining('If the other servers run, start this one'),
-        expect.stringMatching(/^If it is the only one, do not start it yet, but begin anew with its last snapshot/),
-        `  mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/`,
+        expect.stringMatching(/^If it is the only one, do not start it yet, .* after entry 84 \(2026-.*Z\) are lost/),
+        `  mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/ &&`,
         expect.stringContaining(`  (cd ${moved} && sha256sum `),
         expect.stringContaining('# Start Consul'),
-        expect.stringContaining(`  consul snapshot restore ${moved}/state.snap `),
+        expect.stringContaining(` && consul snapshot restore ${moved}/state.snap `),
       ],
     });
   });
@@ -256,7 +257,7 @@ describe('whether a server would start', () => {
       expect(failure).toMatch(/^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/);
       // With the others' help, or without it.
       expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
-      expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n  mkdir DIR/raft && chown ');
+      expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/damaged/ && mkdir DIR/raft && chown ');
     });
 
     it('does not take it for the only server because the log ends before others joined', async () => {
@@ -274,7 +275,7 @@ describe('whether a server would start', () => {
         last: position,
       };
       const { advice } = await diagnoseHashicorpStartup(
-        { ...log, readMembers: async () => new Map() },
+        { ...log, readMembers: async () => new Map(), readEntries: async () => {} },
         createServerFiles(join(FIXTURES, 'vault/v1/raft')),
         { raftDirectory: '.', damageConsequence: '', readLastIndex: async () => 1n },
       );
@@ -297,13 +298,15 @@ describe('whether a server would start', () => {
       dataDirectory: 'DIR',
       existingFileNames: ['raft', 'vault.db'],
     };
-    expect(suggestServerReplacement('Vault', { ...names, localStatePath: 'vault.db' })).toEqual([
-      'It is the only server, so go on with vault.db, which has its data. With Vault stopped:',
+    expect(
+      suggestServerReplacement('Vault', { ...names, state: { path: 'vault.db', index: 40n }, lastIndex: 42n }),
+    ).toEqual([
+      'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, among them its log from entry 41 to 42. With Vault stopped:',
       '  mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
       '  # Start Vault.',
       '  vault operator unseal',
     ]);
-    expect(suggestServerReplacement('Vault', { ...names, localStatePath: undefined })[1]).toContain('DIR/vault.db');
+    expect(suggestServerReplacement('Vault', names)[1]).toContain('DIR/vault.db');
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {

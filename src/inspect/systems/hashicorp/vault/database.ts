@@ -26,6 +26,9 @@ export const VAULT_DATABASE_FILE = 'vault.db';
 
 const VAULT_BUCKET_NAMES = ['config', 'data'] as const;
 
+/** The key of Vault's encryption keys. Without it, Vault counts as not initialized. */
+const KEYRING_KEY = 'core/keyring';
+
 /** How many times reading may restart because Vault wrote to the file. */
 const REREADS_MAX = 5;
 
@@ -56,14 +59,14 @@ export const VAULT_STATE: StateFormat = {
 };
 
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
-  const { path: localStatePath, servers, reports } = await readVaultState('.', files);
+  const state = await readVaultState('.', files);
   const server = { dataDirectory: quoteShellArg(files.directory), existingFileNames: await files.list('.') };
-  if (localStatePath !== undefined && servers?.split(', ').length === 1) {
+  if (state.path !== undefined && state.servers?.split(', ').length === 1) {
     if (!server.existingFileNames.includes('raft'))
       return ['It is the only server, so start it. vault.db has its data.'];
-    return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, localStatePath });
+    return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, state });
   }
-  const [report] = reports.values();
+  const [report] = state.reports.values();
   const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
   if (isEmpty || !report.ok) {
     const problem = isEmpty
@@ -127,16 +130,19 @@ function* readDatabase(
   if (database === undefined) problems.push('both copies of its metadata are damaged');
   const configValues = new Map<string, Uint8Array>();
   let keyCount = 0;
+  let hasKeyring = false;
   for (const name of VAULT_BUCKET_NAMES) {
     const root = database?.buckets.get(name);
     const onItems = (items: readonly BoltItem[]) => {
       if (name === 'data') {
         keyCount += items.length;
+        hasKeyring ||= items.some(({ key }) => key.length === KEYRING_KEY.length && decodeUtf8(key) === KEYRING_KEY);
         if (onDataItem !== undefined) for (const item of items) onDataItem(item);
       } else for (const { key, value } of items) configValues.set(decodeUtf8(key), value);
     };
     if (database !== undefined && root !== undefined) yield* readBucket(root, database.meta, { onItems, onDamage });
   }
+  if (keyCount > 0 && !hasKeyring && problems.length === 0) problems.push(`it lacks the key ${KEYRING_KEY}`);
   // Vault's `IndexValue` message: term = 1, index = 2.
   const latestIndexes = ProtoMessage.decode(configValues.get('latest_indexes') ?? EMPTY_BYTES);
   const [term, index] = [latestIndexes?.getUint64(1) ?? 0n, latestIndexes?.getUint64(2) ?? 0n];
