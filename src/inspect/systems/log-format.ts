@@ -123,7 +123,7 @@ export interface StartupDiagnosis {
   readonly facts?: readonly ForeignFact[];
   /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
-  /** Whether the failure lies outside the log and the state, as in `node-id`, so a cluster can still recover from them. */
+  /** Whether a cluster can still recover from this data, because the failure lies elsewhere, as in `node-id`. */
   readonly isDataUsable?: boolean;
   /** If nothing is wrong: a sentence that says so, such as `Nomad would start.` */
   readonly verdict?: string | undefined;
