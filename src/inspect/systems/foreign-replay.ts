@@ -6,6 +6,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
+import type { KubernetesWrite } from './etcd/kubernetes-audit.ts';
 import type { LogEntry, ValueMask } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
@@ -38,8 +39,10 @@ export interface ChangeDescription {
   readonly isCreation?: boolean;
   /** Further text that contains no stored values and so needs no masking, such as `because session 8f21c0de ended`. */
   readonly suffix?: string | undefined;
-  /** The program that made the change, if the value names one. */
+  /** The program that made the change, if this write shows it. */
   readonly program?: string | undefined;
+  /** Set if the Kubernetes API server made the change. */
+  readonly kubernetesWrite?: KubernetesWrite | undefined;
 }
 
 /** How many leading bytes of a value its fingerprint retains. See `copyOrFingerprint`. */

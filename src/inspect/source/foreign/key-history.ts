@@ -25,6 +25,8 @@ export interface ForeignKeyChange extends KeyChange {
   readonly change: string;
   /** The reason why the requested change was rejected; null if it was applied. */
   readonly refusal: string | null;
+  /** A method, so that JSON omits it. */
+  getKubernetesWrite?(): ChangeDescription['kubernetesWrite'];
 }
 
 /** An entry's attempt to change one key. `change` is undefined if rejected. `effect` describes the entire entry. */
@@ -101,6 +103,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       get program() {
         return getDescription()?.program ?? null;
       },
+      getKubernetesWrite: () => getDescription()?.kubernetesWrite,
       member,
       get change() {
         const changeDescription = getDescription();

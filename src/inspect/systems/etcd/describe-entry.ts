@@ -109,14 +109,14 @@ function summarizeV2Request(request: ProtoMessage): RequestSummary {
   return { describe: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
-/** Keyed by field number in etcdserverpb.InternalRaftRequest. Excludes puts, deletes and transactions. */
+/** Keyed by field number in etcdserverpb.InternalRaftRequest. Excludes requests that change keys or members. */
 const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
   3: describeRead,
   7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
   8: (lease) => `grant lease ${formatEtcdId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
   9: (lease) => `revoke lease ${formatEtcdId(lease.getUint64(1))}`,
   10: describeAlarm,
-  11: (request) => `renew ${pluralize(request.getMessages(1).length, 'lease')}`,
+  11: (request) => `checkpoint the remaining TTL of ${pluralize(request.getMessages(1).length, 'lease')}`,
   1000: () => 'enable authentication',
   1011: () => 'disable authentication',
   1012: (login) => `log in user ${quote(login.getString(1))}`,
@@ -137,8 +137,6 @@ const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => st
     `grant a permission on ${quote(grant.getMessage(2)?.getString(2) ?? '')} to role ${quote(grant.getString(1))}`,
   1204: (revoke) => `revoke a permission on ${quote(revoke.getString(2))} from role ${quote(revoke.getString(1))}`,
   1300: (version) => `set the version of the cluster to ${version.getString(1)}`,
-  1301: (member) =>
-    `set the attributes of member ${formatEtcdId(member.getUint64(1))}: ${quote(member.getMessage(2)?.getString(1) ?? '')}`,
   1302: (downgrade) =>
     downgrade.getUint64(1) === 1n ? `begin the downgrade to ${downgrade.getString(2)}` : 'end the downgrade',
 };
@@ -153,12 +151,21 @@ function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   if (deleteRange !== undefined) return summarizeDelete(deleteRange);
   const txn = message.getMessage(6);
   if (txn !== undefined) return summarizeTransaction(txn);
+  const attributes = message.getMessage(1301);
+  if (attributes !== undefined) return summarizeMemberAttributes(attributes);
   for (const field of message.fieldNumbers) {
     const describeRequest = DESCRIBERS_BY_FIELD[field];
     const request = message.getMessage(field);
     if (describeRequest !== undefined && request !== undefined) return { describe: () => describeRequest(request) };
   }
   return undefined;
+}
+
+/** Since etcd 3.6, a member publishes its name with this request (member_ID = 1, member_attributes = 2). */
+function summarizeMemberAttributes(request: ProtoMessage): RequestSummary {
+  const id = formatEtcdId(request.getUint64(1));
+  const name = request.getMessage(2)?.getString(1) ?? '';
+  return { describe: () => `set the attributes of member ${id}: ${quote(name)}`, member: name ? { id, name } : { id } };
 }
 
 function summarizePut(put: ProtoMessage): RequestSummary {
@@ -183,8 +190,8 @@ function summarizePut(put: ProtoMessage): RequestSummary {
   };
 }
 
-/** Matches a Kubernetes resource prefix such as `/registry/pods/`. Custom resources are nested in an API group. */
-const RESOURCE_PREFIX_PATTERN = /^\/registry\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
+/** Matches a resource prefix of Kubernetes or OpenShift, such as `/registry/pods/`. Custom resources have an API group. */
+const RESOURCE_PREFIX_PATTERN = /^\/(?:registry|kubernetes\.io|openshift\.io)\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
 
 export function findResourcePrefix(key: string): string | undefined {
   return RESOURCE_PREFIX_PATTERN.exec(key)?.[0];
@@ -201,7 +208,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
     return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0);
   };
   return {
-    describe: () => `delete ${describeKeyRange(deleteRange)}`,
+    describe: () => `delete ${describeKeyRange(deleteRange.getBytes(1), rangeEnd)}`,
     changes: [
       isRange
         ? { op: 'delete-range', key, value: '', isInDeletedRange: isInRange }
@@ -211,13 +218,11 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
 }
 
 function describeRead(range: ProtoMessage): string {
-  return `get ${describeKeyRange(range)}`;
+  return `get ${describeKeyRange(range.getBytes(1), range.getBytes(2))}`;
 }
 
 /** Describes a single key, a prefix, or a range with an exclusive end. */
-function describeKeyRange(range: ProtoMessage): string {
-  const key = range.getBytes(1);
-  const rangeEnd = range.getBytes(2);
+function describeKeyRange(key: Uint8Array, rangeEnd: Uint8Array): string {
   const quotedKey = quote(decodeUtf8(key));
   if (rangeEnd.length === 0) return quotedKey;
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return `all keys from ${quotedKey} on`;
@@ -266,21 +271,22 @@ function summarizeRequestOp(requestOp: ProtoMessage): RequestSummary {
 }
 
 /**
- * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3; the operand of target N is in field N + 4).
+ * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3, range_end = 64; the operand of target N is in field N + 4).
  * `onlyChangedKey` is set if the transaction changes a single key. The description calls that key "it".
  */
 function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undefined): string {
   const operator = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
   const target = Number(compare.getUint64(2));
-  const key = compare.getString(3);
+  const isRange = compare.getBytes(64).length > 0;
+  const isChangedKey = !isRange && compare.getString(3) === onlyChangedKey;
+  const keys = describeKeyRange(compare.getBytes(3), compare.getBytes(64));
   const targetName = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
   const operandText =
     target === 3 ? formatValue(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
-  const determiner = key === onlyChangedKey ? 'its' : 'the';
   // A key that does not exist has revision and version 0.
   if (operator === '=' && operandText === '0' && target <= 2)
-    return `${key === onlyChangedKey ? 'it' : quote(key)} does not exist`;
-  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${operator} ${operandText}`;
+    return isRange ? `${keys} are absent` : `${isChangedKey ? 'it' : keys} does not exist`;
+  return `${isChangedKey ? `its ${targetName}` : `the ${targetName} of ${keys}`} ${operator} ${operandText}`;
 }
 
 function describeAlarm(alarm: ProtoMessage): string {

@@ -9,6 +9,8 @@ export interface EtcdApplyResult {
   readonly refusal?: string;
   /** The ID of the lease whose revocation or expiry deleted the keys. */
   readonly revokedLease?: bigint;
+  /** Set if the outcome depends on the patch version of etcd, which the log does not record. */
+  readonly caveat?: string;
 }
 
 /** The operations that a request executes, with nested transactions flattened. */
@@ -34,6 +36,9 @@ const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed
 
 const CONDITION_ASSUMPTION = 'its condition held';
 
+/** Older releases overlook a put in a nested transaction when they check the quota. */
+const NESTED_PUT_CAVEAT = 'despite NOSPACE, if etcd was older than 3.5.33, 3.6.14 or 3.7.1';
+
 const NO_CHANGES: EtcdApplyResult = { changes: [] };
 
 /** Applies requests in the order of the log, as an etcd server does (server/etcdserver/apply). */
@@ -57,9 +62,12 @@ export class EtcdReplay {
     )
       return createRefusedResult('a member had raised a CORRUPT alarm');
     if (operation.type === 'other') return this.#applyNonKeyRequest(operation, header);
-    if (this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation)) return createRefusedResult('no space (NOSPACE alarm)');
+    const needsMissingSpace = this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation);
+    if (needsMissingSpace && hasPut(operation, 1)) return createRefusedResult('no space (NOSPACE alarm)');
     const refusal = this.#permissions?.findRefusal(operation, header, this.keys);
-    return refusal === undefined ? this.#applyOperation(operation) : createRefusedResult(refusal);
+    if (refusal !== undefined) return createRefusedResult(refusal);
+    const result = this.#applyOperation(operation);
+    return needsMissingSpace ? { ...result, caveat: NESTED_PUT_CAVEAT } : result;
   }
 
   #applyOperation(operation: Operation): EtcdApplyResult {
@@ -221,7 +229,8 @@ function createRefusedResult(refusal: string): EtcdApplyResult {
   return { changes: [], refusal };
 }
 
-function hasPut(operation: Operation): boolean {
+/** `depth` is the number of nested transactions to look into. */
+function hasPut(operation: Operation, depth = Number.POSITIVE_INFINITY): boolean {
   if (operation.type !== 'transaction') return operation.type === 'put';
-  return [...operation.success, ...operation.failure].some(hasPut);
+  return depth > 0 && [...operation.success, ...operation.failure].some((step) => hasPut(step, depth - 1));
 }
