@@ -1,95 +1,142 @@
-// Finds the client that last wrote a Kubernetes object. `metadata.managedFields` lists the writers ("managers").
+// Finds the program that made a write to a Kubernetes object. `metadata.managedFields` records which program
+// ("manager") owns which fields, not who wrote last: a deletion, a binding or the removal of a field leaves no entry.
+// So only the difference between the entries of two versions shows the writer.
 
-import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
+import { isRecord, tryParseJson } from '../../../lib/json.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import { OPEN_BRACE, PROTOBUF_PREFIX } from './kubernetes/decode-object.ts';
 
-/** The namespace in which each Kubernetes node has a Lease that it renews every 10 s. */
-const NODE_LEASE_NAMESPACE = encodeUtf8('kube-node-lease');
-const LEASE_KIND = encodeUtf8('Lease');
+/** An entry of `managedFields`. All times in this file are Unix seconds, and 0 if they are missing. */
+export interface ManagerEntry {
+  manager: string;
+  /** The operation, API version and subresource. A manager has one entry for each combination. */
+  scope: string;
+  time: number;
+  /** The size of the set of owned fields. It grows only if the manager gains a field. */
+  fieldsBytes: number;
+}
+
+/** What one version of an object reveals about its writer. It is small, and does not retain the value. */
+export interface ObjectMetadata {
+  uid: string;
+  generation: number;
+  createdAt: number;
+  /** When the deletion of a terminating object was requested. */
+  deletedAt: number;
+  entries: ManagerEntry[];
+  /** For a ConfigMap or Secret: the size of its metadata and the number of its keys. */
+  shape?: string;
+  /** For the Lease of a node: the node. */
+  node?: string;
+}
 
 /**
- * Returns the last writer that a Kubernetes object records: a program such as `kubelet`, or the node that holds a
- * Lease. Decodes as little as possible, because it runs for every log entry.
+ * Returns the entry of the manager that turned `before` into `after`, or undefined if they do not prove one. `before`
+ * is null for a creation, and undefined if it is unknown.
  */
-export function findKubernetesWriter(value: Uint8Array): string | undefined {
-  if (!startsWith(value, PROTOBUF_PREFIX)) return value[0] === OPEN_BRACE ? findJsonWriter(value) : undefined;
+export function findWritingManager(
+  before: ObjectMetadata | null | undefined,
+  after: ObjectMetadata | undefined,
+): ManagerEntry | undefined {
+  if (before === undefined || after === undefined) return undefined;
+  const oldEntries = before?.entries ?? [];
+  let candidates = after.entries.filter(({ manager, scope, time, fieldsBytes }) => {
+    const old = oldEntries.find((entry) => entry.manager === manager && entry.scope === scope);
+    // An update that gains a field sets the time, even if the second is the same. An apply need not set it.
+    return old === undefined || time > old.time || (fieldsBytes > old.fieldsBytes && scope.startsWith('Update'));
+  });
+  // A client can send entries of its own, as when it restores a backup. They are older than the object's last write.
+  const earliestTime = Math.max(1, after.createdAt - 1, ...oldEntries.map(({ time }) => time));
+  // Only its owner changes a key of a ConfigMap or Secret without a trace, and only within the second of its entry.
+  if (candidates.length === 0 && after.shape !== undefined && after.shape === before?.shape)
+    candidates = after.entries.filter(({ time }) => time >= earliestTime);
+  const [writer] = candidates;
+  return candidates.length === 1 && writer !== undefined && writer.time >= earliestTime ? writer : undefined;
+}
+
+/** Every node runs a `kubelet`, so a node's Lease is attributed to its holder, unless it records other managers. */
+export function nameProgram(writer: ManagerEntry | undefined, object: ObjectMetadata | undefined): string | undefined {
+  const isByHolder = writer?.manager === 'kubelet' || object?.entries.length === 0;
+  return (isByHolder && object?.node) || writer?.manager;
+}
+
+/** Returns undefined for an encrypted object and for other values. Decodes little, because it runs for every entry. */
+export function decodeObjectMetadata(value: Uint8Array): ObjectMetadata | undefined {
+  if (!startsWith(value, PROTOBUF_PREFIX)) return value[0] === OPEN_BRACE ? parseJsonMetadata(value) : undefined;
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
   if (envelope.readFieldNumber() !== 1) return undefined;
+  // runtime.TypeMeta: apiVersion = 1, kind = 2.
   const typeMeta = envelope.readMessage();
-  return envelope.readFieldNumber() === 2 ? findProtobufWriter(envelope.readMessage(), typeMeta) : undefined;
+  while (typeMeta.readFieldNumber() === 1) typeMeta.skip();
+  const kind = decodeUtf8(typeMeta.readBytes());
+  const object = envelope.readFieldNumber() === 2 ? envelope.readMessage() : undefined;
+  return object?.readFieldNumber() === 1 ? readProtobufMetadata(object, kind) : undefined;
 }
 
-/** Matches the manager and the time of a `managedFields` entry in JSON. Other string fields may come between the two. */
-const MANAGED_FIELDS_PATTERN = /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
-
-/** Returns the latest manager of a custom resource. A regular expression is several times faster than parsing. */
-function findJsonWriter(value: Uint8Array): string | undefined {
-  const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1');
-  let manager: string | undefined;
-  let latestIsoTime = '';
-  for (const [, name, time = ''] of text.matchAll(MANAGED_FIELDS_PATTERN)) {
-    if (time < latestIsoTime) continue;
-    latestIsoTime = time;
-    manager = name;
-  }
-  return manager;
-}
-
-/** Returns the latest manager in an object's metadata (field 1) or, for a node's Lease, its holder. */
-function findProtobufWriter(object: FieldReader, typeMeta: FieldReader): string | undefined {
-  if (object.readFieldNumber() !== 1) return undefined;
-  const metadata = object.readMessage();
-  let manager: Uint8Array | undefined;
-  let latestTimeSeconds = -1;
-  // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
+function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata {
+  const result: ObjectMetadata = { uid: '', generation: 0, createdAt: 0, deletedAt: 0, entries: [] };
+  const bytes = object.readBytes();
+  const metadata = new FieldReader(bytes);
+  let isNodeLease = false;
+  // meta/v1.ObjectMeta. Its deletionTimestamp (9) is the end of the grace period (10).
   for (let field = metadata.readFieldNumber(); field !== 0; field = metadata.readFieldNumber()) {
-    if (field === 3) {
-      if (areBytesEqual(metadata.readBytes(), NODE_LEASE_NAMESPACE) && isLease(typeMeta))
-        return readLeaseHolder(object);
-    } else if (field === 17) {
-      const managedFieldsEntry = readManagedFieldsEntry(metadata.readMessage());
-      if (managedFieldsEntry.timeSeconds < latestTimeSeconds) continue;
-      latestTimeSeconds = managedFieldsEntry.timeSeconds;
-      manager = managedFieldsEntry.manager;
-    } else metadata.skip();
+    if (field === 3 && kind === 'Lease') isNodeLease = decodeUtf8(metadata.readBytes()) === 'kube-node-lease';
+    else if (field === 5) result.uid = decodeUtf8(metadata.readBytes());
+    else if (field === 7) result.generation = metadata.readNumber();
+    else if (field === 8) result.createdAt = readSeconds(metadata.readMessage());
+    else if (field === 9) result.deletedAt = readSeconds(metadata.readMessage());
+    else if (field === 10) result.deletedAt -= metadata.readNumber();
+    else if (field === 17) result.entries.push(readManagerEntry(metadata.readMessage()));
+    else metadata.skip();
   }
-  return manager && toNonEmptyText(manager);
-}
-
-/** Whether a runtime.TypeMeta (apiVersion = 1, kind = 2) has the kind `Lease`. */
-function isLease(typeMeta: FieldReader): boolean {
-  for (let field = typeMeta.readFieldNumber(); field !== 0; field = typeMeta.readFieldNumber()) {
-    if (field === 2) return areBytesEqual(typeMeta.readBytes(), LEASE_KIND);
-    typeMeta.skip();
-  }
-  return false;
-}
-
-function readLeaseHolder(lease: FieldReader): string | undefined {
   // Lease: spec = 2. LeaseSpec: holderIdentity = 1.
-  if (lease.readFieldNumber() !== 2) return undefined;
-  const spec = lease.readMessage();
-  return spec.readFieldNumber() === 1 ? toNonEmptyText(spec.readBytes()) : undefined;
+  const spec = isNodeLease && object.readFieldNumber() === 2 ? object.readMessage() : undefined;
+  if (spec?.readFieldNumber() === 1) result.node = decodeUtf8(spec.readBytes());
+  if (kind !== 'ConfigMap' && kind !== 'Secret') return result;
+  let keyCount = 0;
+  for (; object.readFieldNumber() !== 0; object.skip()) keyCount++;
+  result.shape = `${bytes.length} ${keyCount}`;
+  return result;
 }
 
-function toNonEmptyText(bytes: Uint8Array): string | undefined {
-  return (tryDecodeUtf8(bytes) ?? decodeUtf8(bytes)) || undefined;
-}
-
-/** Reads a meta/v1.ManagedFieldsEntry: manager = 1, time = 4 (with seconds = 1). */
-function readManagedFieldsEntry(entry: FieldReader): {
-  readonly manager: Uint8Array | undefined;
-  readonly timeSeconds: number;
-} {
-  let manager: Uint8Array | undefined;
-  let timeSeconds = 0;
-  for (let field = entry.readFieldNumber(); field !== 0; field = entry.readFieldNumber()) {
-    if (field === 1) manager = entry.readBytes();
-    else if (field === 4) {
-      const timestamp = entry.readMessage();
-      if (timestamp.readFieldNumber() === 1) timeSeconds = timestamp.readNumber();
-    } else entry.skip();
+/** Reads a meta/v1.ManagedFieldsEntry: manager = 1, operation = 2, apiVersion = 3, time = 4, fields = 7, subresource = 8. */
+function readManagerEntry(reader: FieldReader): ManagerEntry {
+  const entry = { manager: '', scope: '', time: 0, fieldsBytes: 0 };
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
+    if (field === 1) entry.manager = decodeUtf8(reader.readBytes());
+    else if (field === 2 || field === 3 || field === 8) entry.scope += decodeUtf8(reader.readBytes());
+    else if (field === 4) entry.time = readSeconds(reader.readMessage());
+    else if (field === 7) entry.fieldsBytes = reader.readBytes().length;
+    else reader.skip();
   }
-  return { manager, timeSeconds };
+  return entry;
+}
+
+function readSeconds(time: FieldReader): number {
+  return time.readFieldNumber() === 1 ? time.readNumber() : 0;
+}
+
+function parseJsonMetadata(value: Uint8Array): ObjectMetadata | undefined {
+  const text = decodeUtf8(value);
+  // This cheap test rejects most other JSON without parsing it.
+  const { metadata } = Object(text.includes('"metadata":{') && tryParseJson(text));
+  if (!isRecord(metadata)) return undefined;
+  const { uid = '', generation, creationTimestamp, deletionTimestamp, managedFields } = metadata;
+  const parseSeconds = (time: unknown) => (typeof time === 'string' && Date.parse(time) / 1000) || 0;
+  return {
+    uid: typeof uid === 'string' ? uid : '',
+    generation: typeof generation === 'number' ? generation : 0,
+    createdAt: parseSeconds(creationTimestamp),
+    deletedAt: parseSeconds(deletionTimestamp),
+    entries: (Array.isArray(managedFields) ? managedFields.filter(isRecord) : []).map((entry) => {
+      const { manager, operation, apiVersion, subresource, time, fieldsV1 = {} } = entry;
+      return {
+        manager: typeof manager === 'string' ? manager : '',
+        scope: [operation, apiVersion, subresource].filter((part) => typeof part === 'string').join(''),
+        time: parseSeconds(time),
+        fieldsBytes: JSON.stringify(fieldsV1).length,
+      };
+    }),
+  };
 }

@@ -9,10 +9,11 @@ import {
   formatStoredValue,
   UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
-import { formatEtcdId } from '../describe-entry.ts';
+import { findResourcePrefix, formatEtcdId } from '../describe-entry.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
-import { findKubernetesWriter } from '../kubernetes-writer.ts';
+import type { KubernetesWrite } from '../kubernetes-audit.ts';
+import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes-writer.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { EtcdClock, RequestOrigins } from '../request-id.ts';
 import { isKubernetesSecret } from '../secrets.ts';
@@ -55,15 +56,17 @@ export class EtcdEffectReplay implements ForeignReplay {
     if (changedMember !== undefined) this.#requestOrigins.addMember(changedMember);
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
-    const { header } = request;
-    const { changes, refusal, revokedLease } = this.#replay.apply(request);
+    const { header, operation } = request;
+    const { changes, refusal, revokedLease, caveat } = this.#replay.apply(request);
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
+    // The API server makes each write depend on the key's revision. A plain put of a saved object is not its write.
+    const isGuarded = operation.type === 'transaction' && operation.compare[0]?.target === 'modRevision';
     const receivingMemberName = this.#requestOrigins.findMemberName(header.id);
     return {
       // Keep every range delete (a change with `coversKey`), because it may remove a key whose value is needed.
       changes: changes
         .filter(({ key, coversKey }) => coversKey !== undefined || this.#needsValue(key))
-        .map((change) => toForeignChange(change, reasonSuffix)),
+        .map((change) => toForeignChange(change, { reasonSuffix, caveat, isGuarded })),
       revision: changes.length === 0 || this.#isLogStartMissing ? undefined : this.#replay.keys.revision,
       refusal,
       user: header.user === '' ? undefined : header.user,
@@ -96,7 +99,10 @@ function decodeKeyText(key: BinaryKey): string {
   return decodeUtf8(toKeyBytes(key));
 }
 
-function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChange {
+function toForeignChange(
+  change: StoreChange,
+  { reasonSuffix, caveat, isGuarded }: { reasonSuffix: string; caveat: string | undefined; isGuarded: boolean },
+): ForeignChange {
   const { key, before, after, revisionBefore, isUnknown = false, assumption, coversKey } = change;
   const [oldValue, newValue] = [before?.value ?? null, after?.value ?? null];
   return {
@@ -114,11 +120,26 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
     describe: (mask = (value) => value) => {
       if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };
-      const program = newValue === null ? undefined : findKubernetesWriter(newValue);
+      const write = isGuarded ? findKubernetesWrite(key, oldValue, newValue) : undefined;
       const description = `${describeChange(oldValue, newValue, mask)}${reasonSuffix}`;
-      return { text: description, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
+      const isCreation = oldValue === null && newValue !== UNKNOWN_VALUE;
+      const program = nameProgram(write?.writer, write?.after ?? undefined);
+      return { text: description, suffix: caveat, isCreation, program, kubernetesWrite: write };
     },
   };
+}
+
+function findKubernetesWrite(
+  key: string,
+  oldValue: Uint8Array | null,
+  newValue: Uint8Array | null,
+): KubernetesWrite | undefined {
+  const [before, after] = [oldValue && decodeObjectMetadata(oldValue), newValue && decodeObjectMetadata(newValue)];
+  if (!before?.uid && !after?.uid && findResourcePrefix(key) === undefined) return undefined;
+  const hasOwner = (value: Uint8Array | null, name: string) =>
+    value !== null && decodeUtf8(value).includes(`"f:${name}"`);
+  const hasRemovedField = (name: string) => hasOwner(oldValue, name) && !hasOwner(newValue, name);
+  return { before, after, writer: findWritingManager(before, after ?? undefined), hasRemovedField };
 }
 
 function describeChange(before: Uint8Array | null, after: Uint8Array | null, mask: ValueMask): string {

@@ -2,28 +2,55 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
-import { findKubernetesWriter } from '../kubernetes-writer.ts';
+import { decodeObjectMetadata, findWritingManager, nameProgram, type ObjectMetadata } from '../kubernetes-writer.ts';
 import { decodeEtcdRequest, decodeNonV3RequestId, HEADER_FIELD } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 
 /**
  * Creates a function that extracts the writes and the client of each etcd entry. The client is the first of these
- * that is known: the authenticated user, the program or node named in the Kubernetes object, the member that received
- * the request. For speed, writes are decoded only as far as needed.
+ * that is known: the program or node that the write of a Kubernetes object shows, the authenticated user, the member
+ * that received the request. For speed, writes are decoded only as far as needed. Pass entries in log order.
  */
 export function createEtcdWritesExtractor(members: readonly ForeignMember[]): WritesExtractor {
   const origins = new RequestOrigins();
   for (const member of members) origins.addMember(member);
+  const programs = new ProgramTracker();
+  let nextIndex = 0n;
   return (entry) => {
+    // An entry that is damaged or not selected may have changed any object.
+    if (entry.index !== nextIndex) programs.clear();
+    nextIndex = entry.index + 1n;
     const request = new WriteRequestReader(entry.command);
     if (!request.isWrite) return extractFromOtherEntry(entry, origins);
-    const { changes, firstPutValue } = request;
-    const client =
-      request.user ||
-      (firstPutValue && findKubernetesWriter(firstPutValue)) ||
-      describeReceivingMember(origins, request.id);
-    return { kind: 'command', client, changes };
+    const client = programs.observe(request) || request.user || describeReceivingMember(origins, request.id);
+    return { kind: 'command', client, changes: request.changes };
   };
+}
+
+/** How many objects `ProgramTracker` remembers before it starts over. The next update of each then has no program. */
+const TRACKED_OBJECTS_MAX = 50_000;
+
+/** Remembers the last version of each Kubernetes object, because only a comparison shows which program wrote. */
+class ProgramTracker {
+  readonly #lastWrites = new Map<string, { readonly expectedRevision: number; readonly object: ObjectMetadata }>();
+
+  clear(): void {
+    this.#lastWrites.clear();
+  }
+
+  observe({ changes, firstPutValue, expectedRevision }: WriteRequestReader): string | undefined {
+    const key = changes[0]?.key ?? '';
+    const last = this.#lastWrites.get(key);
+    // An update that expects a revision which an earlier write has replaced fails.
+    if (expectedRevision && last !== undefined && expectedRevision <= last.expectedRevision) return undefined;
+    this.#lastWrites.delete(key);
+    const object = expectedRevision === undefined ? undefined : firstPutValue && decodeObjectMetadata(firstPutValue);
+    if (expectedRevision === undefined || object === undefined) return undefined;
+    if (this.#lastWrites.size >= TRACKED_OBJECTS_MAX) this.clear();
+    // The creation of a known object fails, unless its lease has ended.
+    if (expectedRevision > 0 || last === undefined) this.#lastWrites.set(key, { expectedRevision, object });
+    return nameProgram(findWritingManager(expectedRevision === 0 ? null : last?.object, object), object);
+  }
 }
 
 /** Handles an entry that is not a put, a delete or a transaction. */
@@ -52,6 +79,8 @@ const TRANSACTION_FIELD = 4;
 class WriteRequestReader {
   readonly changes: KeyWrite[] = [];
   firstPutValue: Uint8Array | undefined;
+  /** The revision that a transaction expects its key to have, as in every write of the API server. */
+  expectedRevision: number | undefined;
   user = '';
   id = 0n;
   readonly isWrite: boolean;
@@ -86,11 +115,19 @@ class WriteRequestReader {
     if (opField !== TRANSACTION_FIELD) return;
     for (let field = operation.readFieldNumber(); field !== 0; field = operation.readFieldNumber()) {
       // etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3.
-      if (field === 1) operation.skip();
+      if (field === 1) this.#readCompare(operation.readMessage());
       else {
         const step = operation.readMessage();
         this.#readOperation(step.readFieldNumber(), step.readMessage());
       }
+    }
+  }
+
+  #readCompare(compare: FieldReader): void {
+    for (let field = compare.readFieldNumber(); field !== 0; field = compare.readFieldNumber()) {
+      // Field 6 is `mod_revision`.
+      if (field === 6) this.expectedRevision = compare.readNumber();
+      else compare.skip();
     }
   }
 
