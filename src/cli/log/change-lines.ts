@@ -4,6 +4,7 @@
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
+import type { AuditUser } from '../../inspect/systems/etcd/kubernetes-audit.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { formatEntryTime } from './log-lines.ts';
@@ -23,16 +24,20 @@ export class KeyChangeRenderer {
     this.#width = width === 0 ? undefined : width;
   }
 
-  render(change: KeyChange | ForeignKeyChange): string {
-    const isForeign = 'revision' in change;
+  render(change: KeyChange | ForeignKeyChange, sender?: AuditUser): string {
+    const isForeign = isForeignChange(change);
     const heading = isForeign
       ? formatForeignColumns('index', 'revision', 'time', 'by')
       : formatNativeColumns('index', 'term', 'time', 'op');
-    const line = isForeign ? formatForeignChange(change, this.#width) : formatNativeChange(change, this.#width);
+    const line = isForeign ? formatForeignChange(change, sender, this.#width) : formatNativeChange(change, this.#width);
     const lines = this.#hasRenderedHeading ? [line] : [`${heading}change`, line];
     this.#hasRenderedHeading = true;
     return `${lines.join('\n')}\n`;
   }
+}
+
+export function isForeignChange(change: KeyChange): change is ForeignKeyChange {
+  return 'revision' in change;
 }
 
 function formatNativeChange({ index, term, time, op, caller, before, after, lock }: KeyChange, width?: number): string {
@@ -47,14 +52,22 @@ function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): st
   return ` (lock${slot === 1 ? '' : `, slot ${slot}`}${token === null ? '' : `, token ${token}`})`;
 }
 
-function formatForeignChange(change: ForeignKeyChange, width?: number): string {
-  const { index, revision, time, timeIs: timeAccuracy, program, caller, member } = change;
+function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undefined, width?: number): string {
+  const { index, revision, time, timeIs: timeAccuracy, member } = change;
   const timeText = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
   const via = member === null ? '' : `via ${member}`;
-  const author = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
+  const author = [describeAuthor(change, sender), via].filter((part) => part !== '').join(', ');
   const columns = formatForeignColumns(index, revision ?? '', timeText, escapeControlCharacters(author));
   const description = escapeControlCharacters(change.change);
   return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}`;
+}
+
+function describeAuthor(change: ForeignKeyChange, sender: AuditUser | undefined): string {
+  const { program, caller } = change;
+  // The API server's certificate is the same for all its clients, so it does not show who made a change.
+  if (sender === undefined) return program ?? (change.getKubernetesWrite?.() ? 'unknown' : (caller ?? ''));
+  const { user, impersonatedUser } = sender;
+  return `${user}${impersonatedUser === null ? '' : ` as ${impersonatedUser}`}${program === null ? '' : ` (${program})`}`;
 }
 
 function formatForeignColumns(index: string, revision: string, time: string, author: string): string {

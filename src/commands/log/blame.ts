@@ -1,9 +1,10 @@
+import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
-import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
+import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { optionalLogArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
@@ -11,8 +12,11 @@ import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { readAuditLog } from '../../inspect/source/foreign/audit-log.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
+import { KeyAudit } from '../../inspect/systems/etcd/kubernetes-audit.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 
 export class LogBlame extends LogCommand {
   static override summary = 'Show the history of a key or a lock, the oldest change first.';
@@ -27,11 +31,22 @@ writing.`;
     '<%= config.bin %> <%= command.id %> greeting',
     '<%= config.bin %> <%= command.id %> user/ann node1 --json',
     '<%= config.bin %> <%= command.id %> /registry/pods/default/web-1 /var/lib/etcd',
+    '<%= config.bin %> <%= command.id %> /registry/namespaces/shop /var/lib/etcd --audit-log audit.log',
   ];
 
   static override args = { key: keyArgument, ...optionalLogArgument };
 
-  static override flags = { ...secretsFlags, ...dirFlags };
+  static override flags = {
+    'audit-log': Flags.string({
+      description: 'Name the users from this Kubernetes audit log, which may be gzipped. Repeat it for each file.',
+      helpValue: 'FILE',
+      multiple: true,
+      // Otherwise the key and the log would be read as audit logs.
+      multipleNonGreedy: true,
+    }),
+    ...secretsFlags,
+    ...dirFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBlame);
@@ -40,6 +55,8 @@ writing.`;
     const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
     const { location, writerStatus } = await this.requireLog(logName, flags.dir);
     const masker = this.createMasker(flags);
+    const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
+    let unnamedCount = 0;
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const keyHistory = await readKeyHistory(createLogSource(location), key, {
@@ -54,13 +71,20 @@ writing.`;
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of keyHistory.changes) {
         bar.clear();
-        if (this.jsonEnabled()) await this.writeJson(change);
-        else await this.write(renderer.render(change));
+        const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
+        const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
+        if (write !== undefined && sender === undefined) unnamedCount++;
+        if (this.jsonEnabled()) await this.writeJson(audit ? { ...change, audit: sender ?? null } : change);
+        else await this.write(renderer.render(change, sender));
         // A change that the state machine rejected is listed, but does not count.
         hasFoundChange ||= change.refusal == null;
       }
       return keyHistory;
     });
+    if (unnamedCount > 0 && audit !== undefined)
+      this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
+    else if (unnamedCount > 0 && !this.jsonEnabled())
+      this.note('Kubernetes records users only in its audit log. To name them, add --audit-log FILE.');
     this.warnIfSecretsShown(flags, masker);
     if (hasFoundChange) return;
     // No replayed entry changed the key, but a value or a held lock may date from before the replay began.
@@ -80,6 +104,16 @@ writing.`;
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,
       ),
     );
+  }
+
+  async #readAuditLogs(paths: readonly string[], key: string): Promise<KeyAudit> {
+    const audit = new KeyAudit(key);
+    for (const path of paths) {
+      const skippedCount = await readAuditLog(path, audit);
+      if (skippedCount > 0)
+        this.note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: cut off, or not an audit event.`);
+    }
+    return audit;
   }
 
   async #chooseMostCommittedLog(dir: string | undefined): Promise<string> {
