@@ -4,7 +4,7 @@
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
 import { findOwnValue, isRecord } from '../../../lib/json.ts';
-import type { ManagerEntry, ObjectMetadata } from './kubernetes-writer.ts';
+import { type ManagerEntry, type ObjectMetadata, parseSeconds } from './kubernetes-writer.ts';
 
 /** A write by the API server. A version is null if the object did not exist, and undefined if it is unreadable. */
 export interface KubernetesWrite {
@@ -79,7 +79,7 @@ export class KeyAudit {
     const uid = (write.after ?? write.before)?.uid;
     // Without a UID, only the time tells the object from an earlier one of the same name.
     if (isoTime === null || (timeIs === 'after' && !uid)) return undefined;
-    const time = Date.parse(isoTime) / 1000;
+    const time = parseSeconds(isoTime);
     const nearby = [-2, -1, 0, 1]
       .flatMap((offset) => this.#requestsByMinute.get(Math.floor(time / 60) + offset) ?? [])
       .filter(({ start, end }) => start - TOLERANCE_SECONDS <= time && time <= end + TOLERANCE_SECONDS);
@@ -148,8 +148,8 @@ function summarizeRequest(event: AuditEvent, key: string) {
   return {
     sender: { user: event.user?.username ?? '', impersonatedUser: event.impersonatedUser?.username ?? null },
     manager: query.get('fieldManager') || String(event.userAgent).split('/')[0],
-    start: Date.parse(event.requestReceivedTimestamp) / 1000,
-    end: Date.parse(event.stageTimestamp) / 1000,
+    start: parseSeconds(event.requestReceivedTimestamp),
+    end: parseSeconds(event.stageTimestamp),
     // The UID in a request for a new object is the client's, and the API server replaces it.
     uid: object?.metadata?.uid ?? responseStatus?.details?.uid ?? (verb === 'update' ? objectRef.uid : undefined),
     revision,

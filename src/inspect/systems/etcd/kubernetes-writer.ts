@@ -117,13 +117,17 @@ function readSeconds(time: FieldReader): number {
   return time.readFieldNumber() === 1 ? time.readNumber() : 0;
 }
 
+/** Parses a time of Kubernetes, which is always in UTC. */
+export function parseSeconds(time: unknown): number {
+  return (typeof time === 'string' && new Date(time).getTime() / 1000) || 0;
+}
+
 function parseJsonMetadata(value: Uint8Array): ObjectMetadata | undefined {
   const text = decodeUtf8(value);
   // This cheap test rejects most other JSON without parsing it.
   const { metadata } = Object(text.includes('"metadata":{') && tryParseJson(text));
   if (!isRecord(metadata)) return undefined;
   const { uid = '', generation, creationTimestamp, deletionTimestamp, managedFields } = metadata;
-  const parseSeconds = (time: unknown) => (typeof time === 'string' && Date.parse(time) / 1000) || 0;
   return {
     uid: typeof uid === 'string' ? uid : '',
     generation: typeof generation === 'number' ? generation : 0,

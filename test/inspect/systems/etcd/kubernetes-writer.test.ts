@@ -58,6 +58,17 @@ it.each([
   expect((await blame(key)).get(revision)).toEqual({ program, client: program ?? 'kube-apiserver-etcd-client', user });
 });
 
+it('stats does not blame a removal on the program of an entry that it skipped', async () => {
+  const source = createLogSource(await locateAnyLog(unpackAuditedLog()));
+  const extractWrites = await source.createWritesExtractor();
+  const clients = new Map<bigint, string | undefined>();
+  // dave adds a label at index 288, bob adds one at 291, and carol removes bob's at 343.
+  for await (const { item } of source.read())
+    if (item.type === 'entry' && item.frame.index !== 288n && item.frame.index !== 291n)
+      clients.set(item.frame.index, extractWrites(item.frame).client);
+  expect(clients.get(343n)).toBe('kube-apiserver-etcd-client');
+});
+
 describe('the audit log', () => {
   it('names who scaled, if no other request can have done it', async () => {
     const rows = await blame(
