@@ -11,6 +11,9 @@ import { formatEntryTime } from './log-lines.ts';
 
 const ARROW = ' -> ';
 
+/** Further lines of a change begin below its time. */
+const DETAILS_INDENT = 20;
+
 /** The width available for the old and new value if the output is not a terminal. */
 const DEFAULT_VALUES_WIDTH = 2 * PREVIEW_CHARACTERS_MAX + ARROW.length;
 
@@ -58,8 +61,13 @@ function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undef
   const via = member === null ? '' : `via ${member}`;
   const author = [describeAuthor(change, sender), via].filter((part) => part !== '').join(', ');
   const columns = formatForeignColumns(index, revision ?? '', timeText, escapeControlCharacters(author));
-  const description = escapeControlCharacters(change.change);
-  return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}`;
+  const description = escapeControlCharacters(
+    `${change.namespace === undefined ? '' : `[${change.namespace}] `}${change.change}`,
+  );
+  const details = (change.details ?? []).map(
+    (line) => `\n${' '.repeat(DETAILS_INDENT)}${escapeControlCharacters(line)}`,
+  );
+  return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}${details.join('')}`;
 }
 
 function describeAuthor(change: ForeignKeyChange, sender: AuditUser | undefined): string {

@@ -4,6 +4,7 @@ import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/p
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { DiskUsageReport } from '../../inspect/source/log-source.ts';
+import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
@@ -45,6 +46,8 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
       'by kind',
       stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
     ),
+    renderChart('by message type', stats.messageTypes.map(toGroupBar)),
+    renderChart('by job', stats.jobs.map(toGroupBar)),
     renderChart('by operation', stats.operations.map(toGroupBar)),
     renderChart(
       `by key prefix${areClientCountsExact ? '' : ' (clients have written at least so many entries)'}`,
@@ -66,6 +69,13 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
   ]
     .filter((part) => part !== '')
     .join('\n\n');
+}
+
+/** Renders what fills a backup of Consul, Nomad or Vault. */
+export function renderBackupStats(file: string, index: bigint, groups: readonly GroupStats[]): string {
+  const size = formatBytes(sum(groups.map(({ bytes }) => bytes)), 'binary');
+  const heading = `${file}: the state after index ${index}, ${size} uncompressed`;
+  return `${heading}\n\n${renderChart('by type or key prefix', groups.map(toGroupBar), groups.length)}`.trimEnd();
 }
 
 /** Returns the bar of a group. A null `name` stands for all groups that are not listed separately. */
@@ -96,7 +106,9 @@ function renderKeyStats(
     keyBytesMissedMax === 0
       ? ''
       : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
-  const shown = keys.slice(0, SHOWN_KEYS_MAX).map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
+  const shown = keys
+    .slice(0, SHOWN_KEYS_MAX)
+    .map((key) => ({ ...key, label: escapeControlCharacters(qualifyKey(key)) }));
   const labelWidth = Math.max(...shown.map(({ label }) => label.length));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
@@ -122,9 +134,9 @@ export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): st
 }
 
 /** Renders a bar chart whose bar lengths are proportional to bytes. */
-function renderChart(title: string, bars: readonly Bar[]): string {
+function renderChart(title: string, bars: readonly Bar[], barsMax = SHOWN_BARS_MAX): string {
   if (bars.length === 0) return '';
-  const shown = bars.slice(0, SHOWN_BARS_MAX);
+  const shown = bars.slice(0, barsMax);
   const labelWidth = Math.max(...shown.map(({ label }) => label.length));
   const totalBytes = sum(bars.map(({ bytes }) => bytes));
   const largestBytes = Math.max(...bars.map(({ bytes }) => bytes));

@@ -8,7 +8,7 @@ import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log
 import { optionalLogArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
-import { readKeyHistory } from '../../inspect/replay/blame.ts';
+import { readKeyHistory, suggestKeyLookup } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
@@ -98,7 +98,9 @@ writing.`;
     }
     if (currentItem === undefined && heldLocks.length > 0) return;
     if (currentItem === undefined)
-      throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
+      throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, {
+        suggestions: suggestKeyLookup((await createLogSource(location).identifyOrigin()).program, logName),
+      });
     this.printResult(currentItem, () =>
       escapeLineIfTty(
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,

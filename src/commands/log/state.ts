@@ -1,10 +1,9 @@
-import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { logArgument } from '../../cli/log/find-log.ts';
+import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
   createForeignDataError,
@@ -14,16 +13,18 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
-import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
+import type { KeyStateItem, StateObject } from '../../inspect/replay/key-state.ts';
 import { type ReplayReadOptions, readKeyState } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
+import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
 
@@ -32,7 +33,8 @@ export class LogState extends LogCommand {
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. --json prints {"type":"state",…} first, then one
-object per key; with --machine FILE, that first object has the whole state.
+object per key; with --machine FILE, that first object has the whole state. Nomad's keys are its variables, named PATH
+or NAMESPACE/PATH; its jobs and tokens follow them, and are under "objects" in the first object.
 Entries after "committedThrough" are not known to be committed and could still be replaced. The
 command is read-only and works while a node is writing.`;
 
@@ -65,33 +67,51 @@ command is read-only and works while a node is writing.`;
     const machine = await loadReplayMachine(flags.machine);
     if (machine !== undefined) return await this.#printMachineState(args.log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
-    const isWanted = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
+    const needsValue = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
     // A database or backup of another system, such as etcd, can be read without a replay.
     const stateFileKeys =
-      flags.at === undefined && existsSync(args.log) ? await readStateFileKeys(args.log, isWanted) : undefined;
+      flags.at === undefined ? await readStateFileKeys(await getReadablePath(args.log), needsValue) : undefined;
     const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
-      readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue: isWanted });
-    const { index, term, items, commitIndex } =
-      stateFileKeys === undefined
-        ? await this.#replay(args.log, flags, replayKeys)
-        : { ...stateFileKeys, commitIndex: stateFileKeys.index };
+      readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue });
+    const {
+      index,
+      term,
+      items,
+      objects = [],
+      commitIndex,
+    } = stateFileKeys === undefined
+      ? await this.#replay(args.log, flags, replayKeys)
+      : { ...stateFileKeys, commitIndex: stateFileKeys.index };
     const allItems = [...items];
-    const selectedItems = allItems.filter(({ key }) => isWanted(key));
-    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], flags);
+    if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags);
     const masker = this.createMasker(flags);
+    const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
+    const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
     const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
-    this.printResult(headingJson, () => formatStateHeading(index, term, allItems.length, prefix, selectedItems.length));
+    this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
+      formatStateHeading(
+        index,
+        term,
+        allItems.length,
+        prefix,
+        selectedItems.length,
+        objects.length > 0 ? 'variable' : 'key',
+      ),
+    );
     for (const item of selectedItems) {
       const value = masker.maskValue(item);
       await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
     }
+    if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
+    if (allItems.length + objects.length === 0 && stateFileKeys?.rows?.size)
+      this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(args.log)}`);
     this.warnIfSecretsShown(flags, masker);
   }
 
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
     if (flags.prefix !== undefined || flags.value !== undefined)
       throw createUsageError('--prefix and --value are only for the key-value store.', ['Use --json and jq.']);
-    if (existsSync(log) && (await readStateFileKeys(log, () => false)) !== undefined)
+    if ((await readStateFileKeys(await getReadablePath(log), () => false)) !== undefined)
       throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
     const { index, term, content, commitIndex } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
@@ -121,13 +141,9 @@ command is read-only and works while a node is writing.`;
     return { ...state, commitIndex };
   }
 
-  async #writeValue(
-    key: string,
-    item: KeyStateItem | undefined,
-    flags: { secrets?: boolean; mask: boolean },
-  ): Promise<void> {
+  async #writeValue(item: KeyStateItem, flags: { secrets?: boolean; mask: boolean }): Promise<void> {
+    const { key, namespace } = item;
     const masker = this.createMasker(flags);
-    if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
     if (item.isSecret === true && masker.isMaskingOn)
       throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
     if (item.maskParts !== undefined && masker.maskValue(item) !== item.value) {
@@ -136,6 +152,8 @@ command is read-only and works while a node is writing.`;
         throw createUsageError(`The value of "${key}" contains a secret. To print it, add --secrets.`);
       this.note(`The value of "${key}" contains a password, token or key, which is not masked.`);
     }
+    if (namespace !== undefined)
+      this.note(`This is the ciphertext of "${key}" in namespace ${namespace}. Only Nomad can decrypt it.`);
     await this.write(item.value);
   }
 }
@@ -147,10 +165,37 @@ interface StateFlags {
   readonly value?: string | undefined;
 }
 
-function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
+/** A prefix matches the namespace only if it contains all of it, so that `d` does not select everything in `default`. */
+function hasPrefix(item: NamespacedKey, prefix: string): boolean {
+  return item.key.startsWith(prefix) || (prefix.includes('/') && qualifyKey(item).startsWith(prefix));
+}
+
+function renderObjects(objects: readonly StateObject[]): string {
+  const lines = objects.map(({ type, name, namespace, properties }) => {
+    const details = Object.entries(properties).flatMap(([field, value]) =>
+      typeof value === 'boolean' ? (value ? field : []) : `${field} ${value}`,
+    );
+    return `${type} ${formatPreview(qualifyKey({ key: name, namespace }))}  (${formatPreview(details.join(', '))})\n`;
+  });
+  return lines.length === 0 ? '' : `\n${lines.join('')}`;
+}
+
+function findItem(key: string, items: readonly KeyStateItem[]): KeyStateItem {
+  const matches = items.filter((each) => hasKeyName(each, key));
+  const item = matches.length === 1 ? matches[0] : matches.find((each) => qualifyKey(each) === key);
+  if (item !== undefined) return item;
+  if (matches.length === 0) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
+  throw createUsageError(
+    `Several namespaces have a variable "${key}". Choose one.`,
+    matches.map((each) => `--value ${quoteShellArg(qualifyKey(each))}`),
+  );
+}
+
+function toJsonItem({ key, namespace, index, revision, properties }: KeyStateItem, value: Uint8Array) {
   const text = tryDecodeUtf8(value);
   return {
     key,
+    namespace,
     value: text ?? null,
     ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
     ...(revision === undefined ? { index } : { revision }),
@@ -159,23 +204,30 @@ function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: U
 }
 
 function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
-  const { key, words, describe, isSecret, index, revision, properties } = item;
+  const { words, describe, isSecret, index, revision, properties } = item;
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
   const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
-  return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
+  return `${formatPreview(qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 
 /** `matchCount` is the number of keys that start with `prefix`. */
-function formatStateHeading(index: bigint, term: bigint, keyCount: number, prefix: string, matchCount: number): string {
+function formatStateHeading(
+  index: bigint,
+  term: bigint,
+  keyCount: number,
+  prefix: string,
+  matchCount: number,
+  noun: string,
+): string {
   if (index === 0n) return 'Before the first entry there are no keys.';
   const intro = `After index ${index} (term ${term})`;
-  if (keyCount === 0) return `${intro} there are no keys.`;
+  if (keyCount === 0) return `${intro} there are no ${noun}s.`;
   if (prefix !== '') {
-    const matchText = `${matchCount} of ${pluralize(keyCount, 'key')} ${matchCount === 1 ? 'begins' : 'begin'}`;
+    const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'begins' : 'begin'}`;
     return `${intro} ${matchText} with "${formatPreview(prefix)}"${matchCount === 0 ? '.' : ':'}`;
   }
-  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, 'key')}:`;
+  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, noun)}:`;
 }
 
 function formatPreview(text: string | Uint8Array): string {

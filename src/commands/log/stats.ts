@@ -6,10 +6,12 @@ import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
+import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
+import { listGroupsBySize } from '../../inspect/report/tally.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { measureStateFile } from '../../inspect/source/foreign/disk-usage.ts';
+import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
@@ -17,10 +19,12 @@ export class LogStats extends LogCommand {
   static override summary = 'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
 
   static override description =
-    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size. Bytes include the header of
+    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size, and in Nomad by message type and
+job. Bytes include the header of
 each entry. The prefix of a key ends at its first "/" or ":", and in Kubernetes after its resource. A client of etcd is a user,
 a program or node of Kubernetes, or "via" the member that took the request. The database beside the log of etcd or Vault, or a
-backup of etcd, shows what takes its space, and the command that frees it. The command is read-only and works while a node is
+backup of etcd, shows what takes its space, and the command that frees it. A backup of Consul, Nomad or Vault shows its
+rows by type or key prefix. The command is read-only and works while a node is
 writing.`;
 
   static override examples = [
@@ -53,9 +57,15 @@ writing.`;
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
+    const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
+    if (rows !== undefined) {
+      const backup = { file: args.log, index, term, groups: listGroupsBySize(rows) };
+      return this.printResult({ backup }, () => renderBackupStats(args.log, index, backup.groups));
+    }
     const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
-    const masker = this.createMasker(flags);
+    // Nobody expects secrets in statistics, so previews are masked in JSON too.
+    const masker = this.createMasker(flags, /* isForPrograms */ false);
     const options = { separators: flags.separators, depth: flags.depth, writerStatus, selection, secrets: masker };
     const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, { ...options, progress: await createLogProgress(location, update) }),
@@ -69,6 +79,5 @@ writing.`;
       const statsText = renderLogStats(stats, process.stdout.columns);
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
     });
-    this.warnIfSecretsShown(flags, masker);
   }
 }

@@ -37,6 +37,7 @@ function listSummaryTexts(payload: AnyPayload): readonly string[] {
     case 'level':
       return [formatLevel(payload)];
     case 'foreign':
+      if (payload.nomad !== undefined) return [payload.description];
       return payload.shownKind === 'command' ? [] : [payload.shownKind];
     case 'configuration':
       return [payload.kind, formatConfigurationSummary(payload.configuration)];

@@ -18,7 +18,7 @@ export function findPayloadText(payload: AnyPayload): string | undefined {
       return formatConfiguration(payload.configuration);
     // An entry of etcd, Consul, Nomad or Vault: its text is the description that its decoder built.
     case 'foreign':
-      return payload.description;
+      return payload.nomad?.formatMessage() ?? payload.description;
     case 'level':
     case 'noop':
     case 'unknown':

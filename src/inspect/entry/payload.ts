@@ -23,7 +23,7 @@ export function getPayloadTimeMs(payload: AnyPayload): number | undefined {
 
 /** Returns the name of the client that sent a command; undefined if unknown. */
 export function findEntryCaller({ command, foreign }: EntryContent): string | undefined {
-  return foreign === undefined ? decodeCallerName(command) : undefined;
+  return foreign === undefined ? decodeCallerName(command) : foreign.payload.caller;
 }
 
 /** Returns the size of the command on disk in bytes, even if its secrets have been masked. */

@@ -1,6 +1,7 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
-import type { ValueMask } from '../systems/foreign-entry.ts';
+import type { Tallies } from '../report/tally.ts';
+import type { NamespacedKey, ValueMask } from '../systems/foreign-entry.ts';
 
 /** The key-value state after an entry. */
 export interface KeyState {
@@ -8,12 +9,14 @@ export interface KeyState {
   readonly term: bigint;
   /** The items, sorted by key. A value that the caller did not request may be only a fingerprint. */
   readonly items: Iterable<KeyStateItem>;
+  readonly objects?: readonly StateObject[] | undefined;
+  /** The rows of a backup of Consul, Nomad or Vault, by type or key prefix. */
+  readonly rows?: Tallies<string | null> | undefined;
   /** A caveat for the user about the requested time. */
   readonly note?: string | undefined;
 }
 
-export interface KeyStateItem {
-  readonly key: string;
+export interface KeyStateItem extends NamespacedKey {
   readonly value: Uint8Array | string;
   /** The index of the entry that wrote the value. Only for native logs (this project's). */
   readonly index?: LogIndex;
@@ -28,6 +31,14 @@ export interface KeyStateItem {
   readonly maskParts?: ValueMask;
   /** Further metadata that a foreign system shows for the key. */
   readonly properties?: Readonly<Record<string, string>>;
+}
+
+/** A part of Nomad's state that is not a key. */
+export interface StateObject {
+  readonly type: 'job' | 'token';
+  readonly namespace?: string | undefined;
+  readonly name: string;
+  readonly properties: Readonly<Record<string, string | number | boolean>>;
 }
 
 /** Returns a value as text. Values of native logs are already strings; those of foreign logs are bytes. */

@@ -8,7 +8,7 @@ import type { ReadOptions } from '../source/read-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { ForeignChange, TimeHint } from '../systems/foreign-replay.ts';
 import type { ChangeWindow } from './change-window.ts';
-import type { KeyState, KeyStateItem } from './key-state.ts';
+import type { KeyState, KeyStateItem, StateObject } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
 
 /** A replayable log. `raft log state`, `blame`, `bisect` and the inspector's key history need only this interface. */
@@ -65,6 +65,7 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
   readonly batches: AsyncIterable<readonly ReplayedEntry<Effect>[]>;
   /** Lists the state after the last batch, sorted by key. Empty if the replay continues across missing entries. */
   listItems(): Iterable<KeyStateItem>;
+  listObjects?(): readonly StateObject[];
   /** Lists the lock holders after the last batch. Absent if the state machine has no locks. */
   listHeldLocks?(): readonly LockChange[];
   createRecorder(options: RecorderOptions): ChangeRecorder<unknown, Effect>;
@@ -96,7 +97,9 @@ export interface EntryEffect {
 
 /** An entry's change to one key. See `ForeignChange` for the optional fields. */
 export interface EntryChange
-  extends Partial<Pick<ForeignChange, 'isSecret' | 'maskParts' | 'isOutcomeUnknown' | 'assumption' | 'describe'>> {
+  extends Partial<
+    Pick<ForeignChange, 'namespace' | 'isSecret' | 'maskParts' | 'isOutcomeUnknown' | 'assumption' | 'describe'>
+  > {
   readonly key: string;
   /** The previous value; null if the key did not exist, or if the log no longer has the entry that wrote it. */
   readonly before: Uint8Array | string | null;
@@ -150,5 +153,6 @@ export async function readKeyState(source: ReplaySource, options: Omit<StateRequ
   const replay = await source.replay({ ...options, goal: 'state' });
   let lastApplied = replay.startPosition;
   for await (const batch of replay.batches) lastApplied = batch.at(-1)?.frame ?? lastApplied;
-  return { index: lastApplied.index, term: lastApplied.term, items: replay.listItems(), note: replay.note };
+  const { index, term } = lastApplied;
+  return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), note: replay.note };
 }

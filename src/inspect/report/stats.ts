@@ -14,7 +14,7 @@ import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
 import type { PositionJson } from '../source/verify.ts';
 import { toPositionJson } from '../source/verify.ts';
-import type { EntryWrites, LogEntry } from '../systems/foreign-entry.ts';
+import { type EntryWrites, type LogEntry, qualifyKey } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {
   addToBoundedTally,
@@ -49,6 +49,10 @@ export interface LogStats {
   readonly largest: readonly LargeEntry[];
   /** Commands of the key-value store or of a defined machine, grouped by operation. */
   readonly operations: readonly GroupStats[];
+  /** Nomad's commands, grouped by message type. */
+  readonly messageTypes: readonly GroupStats[];
+  /** Nomad's commands by namespace and job; "" if they name none. The jobs of one entry share its bytes equally. */
+  readonly jobs: readonly GroupStats[];
   /** Key-value commands, grouped by key prefix. Prefixes beyond `STATS_GROUPS_MAX` form one group with a null name. */
   readonly prefixes: readonly PrefixStats[];
   /** Commands by client; "" if unknown. Clients beyond `STATS_GROUPS_MAX` form one group with a null name. */
@@ -105,6 +109,8 @@ export interface PrefixStats extends GroupStats {
 
 export interface KeyStats extends Tally {
   readonly key: string;
+  /** The namespace of a Nomad variable. */
+  readonly namespace?: string;
   /** The sizes of the key's first and last value in the log; null if the log contains no value for it. */
   readonly firstValueBytes: number | null;
   readonly lastValueBytes: number | null;
@@ -143,6 +149,8 @@ class StatsCollector {
   /** Keyed by the command size, rounded down to a power of two; 0 for empty commands. */
   readonly #talliesBySize: Tallies<number> = new Map();
   readonly #talliesByOperation: Tallies<string | null> = new Map();
+  readonly #talliesByMessageType: Tallies<string | null> = new Map();
+  readonly #talliesByJob: Tallies<string | null> = new Map();
   readonly #talliesByPrefix: Tallies<string | null> = new Map();
   readonly #talliesByClient: Tallies<string | null> = new Map();
   readonly #heaviestKeys = new HeavyHitters(STATS_NAMES_MAX);
@@ -164,7 +172,7 @@ class StatsCollector {
     this.#options = options;
   }
 
-  add(entry: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
+  add(entry: LogEntry, segment: SegmentFile, { kind, client = '', changes, nomad }: EntryWrites): void {
     const { index, term } = entry;
     const commandBytes = getCommandSize(entry);
     const bytesOnDisk = getEntrySizeOnDisk(entry);
@@ -173,15 +181,20 @@ class StatsCollector {
     addToTally(this.#talliesByKind, kind, bytesOnDisk);
     addToTally(this.#talliesBySize, commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)), bytesOnDisk);
     if (kind === 'command' || kind === 'session') addToBoundedTally(this.#talliesByClient, client, bytesOnDisk);
+    if (nomad !== undefined) {
+      addToBoundedTally(this.#talliesByMessageType, nomad.messageType, bytesOnDisk);
+      const jobs = nomad.jobs.length === 0 ? [''] : nomad.jobs;
+      for (const job of jobs) addToBoundedTally(this.#talliesByJob, job, Math.round(bytesOnDisk / jobs.length));
+    }
     const hasPrefixOptions = this.#options.separators !== undefined || this.#options.depth !== undefined;
-    for (const { op, key, group, valueBytes, isRead } of changes) {
+    for (const { op, key, namespace, group, valueBytes, isRead } of changes) {
       if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk);
       if (key === '') continue;
       // `group` is the key's conventional prefix, such as `/registry/pods/`. The user's options override it.
       const prefix = hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
       addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk);
       if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);
-      if (isRead !== true) this.#heaviestKeys.add(key, bytesOnDisk, valueBytes);
+      if (isRead !== true) this.#heaviestKeys.add(qualifyKey({ key, namespace }), bytesOnDisk, valueBytes);
     }
     this.#countTerm(entry, bytesOnDisk);
     this.#trackLargest(entry, segment);
@@ -191,6 +204,7 @@ class StatsCollector {
 
   buildStats(location: LogLocation): LogStats {
     const keys = this.#heaviestKeys.listHeaviestFirst();
+    const hasNamespaces = this.#talliesByMessageType.size > 0;
     const clientsByPrefix = this.#groupClientsByPrefix();
     return {
       log: location.path,
@@ -215,17 +229,19 @@ class StatsCollector {
         .map(([from, tally]) => ({ from, to: Math.max(0, 2 * from - 1), ...tally })),
       largest: this.#largestEntries,
       operations: listGroupsBySize(this.#talliesByOperation),
+      messageTypes: listGroupsBySize(this.#talliesByMessageType),
+      jobs: listGroupsBySize(this.#talliesByJob),
       prefixes: listGroupsBySize(this.#talliesByPrefix).map((group) => ({
         ...group,
         clients: clientsByPrefix.get(group.name) ?? [],
       })),
       clients: listGroupsBySize(this.#talliesByClient),
-      keys: keys.slice(0, STATS_KEYS_MAX).map(toKeyStats),
+      keys: keys.slice(0, STATS_KEYS_MAX).map((key) => toKeyStats(key, hasNamespaces)),
       growingKeys: keys
         .filter((key) => computeValueGrowth(key) > 0)
         .sort((a, b) => computeValueGrowth(b) - computeValueGrowth(a))
         .slice(0, STATS_KEYS_MAX)
-        .map(toKeyStats),
+        .map((key) => toKeyStats(key, hasNamespaces)),
       keyBytesMissedMax: this.#heaviestKeys.undercountBytesMax,
       prefixClientBytesMissedMax: this.#heaviestPrefixClientPairs.undercountBytesMax,
     };
@@ -272,9 +288,14 @@ function computeValueGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHi
   return lastValueBytes - firstValueBytes;
 }
 
-function toKeyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
+function toKeyStats(
+  { name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter,
+  hasNamespace: boolean,
+): KeyStats {
   const valueSizes = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
-  return { key: name, entries, bytes, ...valueSizes };
+  const slash = name.indexOf('/');
+  const id = hasNamespace ? { key: name.slice(slash + 1), namespace: name.slice(0, slash) } : { key: name };
+  return { ...id, entries, bytes, ...valueSizes };
 }
 
 function toLargeEntry(entry: LogEntry): LargeEntry {

@@ -4,10 +4,25 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { RawFrame } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 
-/** A change that an entry requests for one key or a range of keys. */
-export interface RequestedChange {
-  readonly op: string;
+/** A key. In Nomad, it is the path of a variable or the ID of a job, and is unique only within its namespace. */
+export interface NamespacedKey {
   readonly key: string;
+  readonly namespace?: string | undefined;
+}
+
+/** Returns the key with its namespace, if it has one: `prod/web`. */
+export function qualifyKey({ key, namespace }: NamespacedKey): string {
+  return namespace === undefined ? key : `${namespace}/${key}`;
+}
+
+/** Whether `name` is the key, with or without its namespace. */
+export function hasKeyName(item: NamespacedKey, name: string): boolean {
+  return item.key === name || qualifyKey(item) === name;
+}
+
+/** A change that an entry requests for one key or a range of keys. */
+export interface RequestedChange extends NamespacedKey {
+  readonly op: string;
   /** Set only for a range delete, which starts at `key`: tests whether a given key is in the range. */
   readonly isInDeletedRange?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
@@ -22,6 +37,8 @@ export interface RequestedChange {
   readonly group?: string | undefined;
   /** The check-and-set index: the index at which the key must have been last modified; 0n if it must not exist. */
   readonly ifIndex?: bigint;
+  /** The ID of the lock that the sender takes or claims to hold on a Nomad variable. */
+  readonly lockId?: string | undefined;
 }
 
 /** A member of an etcd, Consul, Nomad or Vault cluster. A single entry may provide only some of the fields. */
@@ -46,12 +63,25 @@ export interface ForeignPayload {
   readonly changes: readonly RequestedChange[];
   /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
   readonly client?: string | undefined;
+  /** The name of the ACL token that sent the request, if the log or a snapshot shows it. */
+  readonly caller?: string;
+  readonly nomad?: NomadDetails | undefined;
   /** The member that the entry adds, removes or describes, if any. */
   readonly member?: ForeignMember | undefined;
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number | undefined;
   /** Set if a command is split across entries: the reassembled command in its last entry, and null in the others. */
   readonly completeCommand?: Uint8Array | null;
+}
+
+interface NomadDetails {
+  readonly messageType: string;
+  /** The jobs that the message is about, with their namespaces. The children of a job count as one. */
+  readonly jobs: readonly string[];
+  /** The secret of the sender's token. Never show it. */
+  readonly authToken: string;
+  /** Formats the entire message, which `description` only summarizes. */
+  formatMessage(): string;
 }
 
 /** An entry of a native or a foreign log. */
@@ -112,14 +142,29 @@ export function createMaskedEntry<Entry extends EntryContent>(
   return {
     ...entry,
     command: maskedCommand,
-    foreign: new ForeignDetails(decode, recordBytes, { crc, unmaskedBytes: command.length }),
+    foreign: new ForeignDetails(() => nameCaller(decode(), foreign.payload.caller), recordBytes, {
+      crc,
+      unmaskedBytes: command.length,
+    }),
   };
 }
 
+/** Returns a copy of `entry` whose payload names its sender, if `findName` knows the sender's token. */
+export function addCaller(entry: LogEntry, findName: (authToken: string) => string | undefined): LogEntry {
+  const { foreign } = entry;
+  if (foreign === undefined) return entry;
+  const decode = () => nameCaller(foreign.payload, findName(foreign.payload.nomad?.authToken ?? ''));
+  return { ...entry, foreign: new ForeignDetails(decode, foreign.recordBytes, foreign) };
+}
+
+function nameCaller(payload: ForeignPayload, caller: string | undefined): ForeignPayload {
+  if (caller === undefined || payload.caller !== undefined) return payload;
+  return { ...payload, caller, description: `${payload.description} by ${caller}` };
+}
+
 /** One key access in an entry, reduced to what write statistics need. */
-export interface KeyWrite {
+export interface KeyWrite extends NamespacedKey {
   readonly op: string;
-  readonly key: string;
   /** The prefix under which operators group the key. See `RequestedChange.group`. */
   readonly group?: string | undefined;
   /** The length of the value; undefined if the entry writes none or does not reveal its length. */
@@ -131,6 +176,7 @@ export interface EntryWrites {
   readonly kind: PayloadKind;
   readonly client: string | undefined;
   readonly changes: readonly KeyWrite[];
+  readonly nomad?: NomadDetails | undefined;
 }
 
 /** Extracts an entry's writes. Call it for every entry in log order: decoding can depend on earlier entries. */

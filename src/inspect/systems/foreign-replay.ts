@@ -5,13 +5,13 @@ import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
-import type { KeyStateItem } from '../replay/key-state.ts';
+import type { KeyStateItem, StateObject } from '../replay/key-state.ts';
+import type { Tallies } from '../report/tally.ts';
 import type { KubernetesWrite } from './etcd/kubernetes-audit.ts';
-import type { LogEntry, ValueMask } from './foreign-entry.ts';
+import { type LogEntry, type NamespacedKey, qualifyKey, type ValueMask } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
-export interface ForeignChange {
-  readonly key: string;
+export interface ForeignChange extends NamespacedKey {
   /** The previous value; null if the key did not exist or the entry that wrote it is missing. */
   readonly before: Uint8Array | null;
   /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
@@ -43,6 +43,8 @@ export interface ChangeDescription {
   readonly program?: string | undefined;
   /** Set if the Kubernetes API server made the change. */
   readonly kubernetesWrite?: KubernetesWrite | undefined;
+  /** Renders further lines, such as the differences between two versions of a job. */
+  renderDetails?(isMaskingOn: boolean): readonly string[];
 }
 
 /** How many leading bytes of a value its fingerprint retains. See `copyOrFingerprint`. */
@@ -58,6 +60,8 @@ export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition is about entr
 export interface ForeignEffect {
   /** The changes to the keys selected by `ForeignReplayOptions.needsValue`, in order. */
   readonly changes: readonly ForeignChange[];
+  /** The changes to the Nomad jobs selected in the same way. Jobs have a history, but are not among the keys. */
+  readonly jobChanges?: readonly ForeignChange[];
   /** The system's revision after this entry; undefined if the system has no revisions or nothing changed. */
   readonly revision?: number | undefined;
   /** Why the request did not have its intended effect, as a clause such as `its lease had ended`. */
@@ -90,11 +94,18 @@ export interface ForeignReplayOptions {
   readonly needsValue: (key: string) => boolean;
 }
 
+export function isValueNeeded(item: NamespacedKey, { needsValue }: ForeignReplayOptions): boolean {
+  return needsValue(item.key) || (item.namespace !== undefined && needsValue(qualifyKey(item)));
+}
+
 /** Rebuilds the state of a server from its log. */
 export interface ForeignReplay {
   apply(entry: LogEntry): ForeignEffect;
   /** Lists the current keys and their values, sorted by key. */
   listItems(): Iterable<KeyStateItem>;
+  listObjects?(): readonly StateObject[];
+  /** If the replay began with a snapshot: its rows by type or, in Vault, by key prefix. */
+  readonly snapshotRows?: Tallies<string | null>;
 }
 
 /** A replay initialized from a saved state, with the index and term of the last entry applied to that state. */

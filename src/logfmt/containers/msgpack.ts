@@ -1,4 +1,4 @@
-import { decodeUtf8 } from '../../lib/bytes.ts';
+import { decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 /** A decoded MessagePack value. Strings decode to bytes too: hashicorp/go-msgpack writes both as the old raw type. */
 export type MsgpackValue = null | boolean | number | bigint | Uint8Array | readonly MsgpackValue[] | MsgpackMap;
@@ -22,7 +22,7 @@ export function decodeMsgpackWithLength(
 
 /** Returns the encoded length of the value at the start of `bytes`, or a lower bound if the value is truncated. */
 export function measureMsgpack(bytes: Uint8Array): number {
-  const reader = new MsgpackReader(bytes);
+  const reader = new MsgpackReader(bytes, { isMeasuring: true });
   reader.readValue(0);
   return reader.isValid ? reader.offset : Math.max(reader.neededBytes, reader.offset);
 }
@@ -38,8 +38,11 @@ class MsgpackReader {
   neededBytes = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
+  /** If set, maps and strings come back empty, which saves most of the time. */
+  readonly #isMeasuring: boolean;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, { isMeasuring = false } = {}) {
+    this.#isMeasuring = isMeasuring;
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
@@ -119,7 +122,8 @@ class MsgpackReader {
     const fields = new Map<string, MsgpackValue>();
     for (let i = 0; i < length && this.isValid; i++) {
       const key = this.readValue(depth + 1);
-      fields.set(key instanceof Uint8Array ? decodeUtf8(key) : String(key), this.readValue(depth + 1));
+      const value = this.readValue(depth + 1);
+      if (!this.#isMeasuring) fields.set(formatMapKey(key), value);
     }
     return fields;
   }
@@ -132,7 +136,7 @@ class MsgpackReader {
 
   #readBytes(length: number): MsgpackValue {
     const start = this.#advance(length);
-    return this.#bytes.subarray(start, start + length);
+    return this.#isMeasuring ? EMPTY_BYTES : this.#bytes.subarray(start, start + length);
   }
 
   #readUint(length: 1 | 2 | 4): number {
@@ -161,6 +165,15 @@ class MsgpackReader {
     this.isValid = false;
     return null;
   }
+}
+
+/** Go writes a struct that is the key of a map as a map. Such a key becomes JSON, so that keys stay distinct. */
+function formatMapKey(key: MsgpackValue): string {
+  if (key instanceof Uint8Array) return decodeUtf8(key);
+  if (!isMsgpackMap(key)) return String(key);
+  return JSON.stringify(
+    Object.fromEntries([...key].map(([name, value]) => [name, isMsgpackMap(value) ? '' : formatMapKey(value)])),
+  );
 }
 
 function toNumberIfSafe(value: bigint): number | bigint {

@@ -31,7 +31,9 @@ export async function readClipboardText(
     const operations = listKeyOperations(payload);
     const key = operations[storeKeyPosition % operations.length]?.key;
     const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
-    return text === '' ? { label: 'the entry', text: payload.description } : { label: `the value of ${key}`, text };
+    return text === ''
+      ? { label: 'the entry', text: getLossyPayloadText(payload) }
+      : { label: `the value of ${key}`, text };
   }
   if (payload.kind === 'configuration')
     return { label: 'the configuration', text: renderIndentedJson(payload.configuration).join('\n') };

@@ -63,6 +63,9 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
 /** Renders the content of an entry as text. A JSON command or value is pretty-printed. */
 export function renderEntryText(payload: AnyPayload): readonly string[] {
   if (payload.kind === 'configuration') return renderIndentedJson(payload.configuration);
+  // The text of a Nomad message is its type, and then its fields as JSON.
+  if (payload.kind === 'foreign' && payload.nomad !== undefined)
+    return renderValueLines(payload.nomad.formatMessage().replace(/^.*?: /, ''));
   if (payload.kind === 'foreign') return renderForeignValues(payload.changes);
   if (!('command' in payload)) return [];
   const jsonWrite = findJsonValueWrite(payload);
@@ -74,7 +77,10 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
 /** Whether an entry reads better as text than as hex: it is JSON, or it writes a JSON or decoded value. */
 export function shouldShowAsText(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign')
-    return payload.changes.some(({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined);
+    return (
+      payload.nomad !== undefined ||
+      payload.changes.some(({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined)
+    );
   if (!('command' in payload)) return false;
   if (parseKvPayload(payload) !== null) return findJsonValueWrite(payload) !== undefined;
   return parseJsonObjectOrArray(tryDecodeUtf8(payload.command) ?? '') !== undefined;

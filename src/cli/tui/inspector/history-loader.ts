@@ -11,6 +11,7 @@ import {
 } from '../../../inspect/replay/key-history-loader.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
+import { qualifyKey } from '../../../inspect/systems/foreign-entry.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
 
@@ -134,7 +135,7 @@ export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] 
     const writes = payload.changes.filter(
       ({ isInDeletedRange, isRead }) => isInDeletedRange === undefined && isRead !== true,
     );
-    return [...new Map(writes.map((write) => [write.key, write])).values()];
+    return [...new Map(writes.map((write) => [qualifyKey(write), { ...write, key: qualifyKey(write) }])).values()];
   }
   const command = parseKvPayload(payload);
   return command !== null && 'key' in command && command.op !== 'get'

@@ -55,7 +55,10 @@ export function openChangeReplay(
           needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
         if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
         expectedIndex = index + 1n;
-        entries.push({ segmentItem, frame, restored: restoredItems, effect: replay.apply(frame) });
+        let effect = replay.apply(frame);
+        // A Nomad job has a history under its name, but is not among all keys.
+        if (key !== undefined && effect.jobChanges?.length) effect = { ...effect, changes: effect.jobChanges };
+        entries.push({ segmentItem, frame, restored: restoredItems, effect });
         if (!timeSlice.isExpired) continue;
         yield entries;
         entries = [];

@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
-import { type LogEntry, SECRET_MASK } from '../../systems/foreign-entry.ts';
+import { hasKeyName, type LogEntry, qualifyKey, SECRET_MASK } from '../../systems/foreign-entry.ts';
 import {
   type ChangeDescription,
   type ForeignChange,
@@ -23,6 +23,10 @@ export interface ForeignKeyChange extends KeyChange {
   readonly program: string | null;
   /** A description of the change, for display. */
   readonly change: string;
+  /** The namespace of a Nomad variable or job. */
+  readonly namespace?: string | undefined;
+  /** Further lines, such as the differences between two versions of a job. */
+  readonly details?: readonly string[] | undefined;
   /** The reason why the requested change was rejected; null if it was applied. */
   readonly refusal: string | null;
   /** A method, so that JSON omits it. */
@@ -34,6 +38,7 @@ interface ChangeAttempt {
   readonly index: bigint;
   readonly term: bigint;
   readonly op: string;
+  readonly namespace: string | undefined;
   readonly effect: ForeignEffect;
   readonly change: ForeignChange | undefined;
   revision: number | undefined;
@@ -58,7 +63,8 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     const { key: onlyKey, secrets } = this.#options;
     if (effect.time !== undefined) this.#times.addHint(index, effect.time);
     if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
-    for (const key of onlyKey === undefined ? collectIndividualKeys(frame, effect) : [onlyKey]) {
+    const keys = onlyKey === undefined ? collectIndividualKeys(frame, effect) : listMatchingKeys(effect, onlyKey);
+    for (const key of keys) {
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
@@ -76,7 +82,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   }
 
   /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
-  toKeyChange({ index, term, op, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
+  toKeyChange({ index, term, op, namespace, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
     const { secrets, decodesValues = false } = this.#options;
     const time = this.#times.estimateTime(index);
     const isSecret = change?.maskParts === undefined ? this.#secretKeys.has(key) : change.isSecret === true;
@@ -116,6 +122,10 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
         const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
         return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
       },
+      namespace,
+      get details() {
+        return getDescription()?.renderDetails?.(secrets?.isMaskingOn === true);
+      },
       refusal: change === undefined ? refusal : null,
       get before() {
         return formatValue(change?.before);
@@ -140,25 +150,33 @@ function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: Change
 /** Collects the individual keys that an entry changed or, if it was rejected, tried to change. */
 function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
   const keys = new Set<string>();
-  for (const { key, isInDeletedRange } of changes) if (isInDeletedRange === undefined) keys.add(key);
+  for (const change of changes) if (change.isInDeletedRange === undefined) keys.add(qualifyKey(change));
   if (refusal !== undefined)
-    for (const { key, isRead } of frame.foreign?.payload.changes ?? []) if (isRead !== true) keys.add(key);
+    for (const change of frame.foreign?.payload.changes ?? []) if (!change.isRead) keys.add(qualifyKey(change));
   return keys;
+}
+
+/** One entry of Nomad can change jobs of the same name in several namespaces. */
+function listMatchingKeys({ changes }: ForeignEffect, name: string): readonly string[] {
+  const matches = changes.filter((change) => change.namespace !== undefined && hasKeyName(change, name));
+  return matches.length === 0 ? [name] : matches.map(qualifyKey);
 }
 
 function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): ChangeAttempt | undefined {
   const { index, term } = frame;
   // Take the last match: a transaction can change a key twice only by deleting it and then putting it.
-  const change = effect.changes.findLast((each) => each.isInDeletedRange?.(key) ?? each.key === key);
+  const change = effect.changes.findLast((each) => each.isInDeletedRange?.(key) ?? hasKeyName(each, key));
   if (change !== undefined) return toAttempt(frame, effect, change);
   if (effect.refusal === undefined) return undefined;
-  const requestedChange = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);
-  return requestedChange && { index, term, op: requestedChange.op, effect, change, revision: undefined };
+  const requestedChange = frame.foreign?.payload.changes.find((each) => hasKeyName(each, key) && !each.isRead);
+  if (requestedChange === undefined) return undefined;
+  const { op, namespace } = requestedChange;
+  return { index, term, op, namespace, effect, change, revision: undefined };
 }
 
 function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): ChangeAttempt {
   const op = change.isOutcomeUnknown ? 'unknown' : change.after === null ? 'delete' : 'put';
-  return { index, term, op, effect, change, revision: effect.revision };
+  return { index, term, op, namespace: change.namespace, effect, change, revision: effect.revision };
 }
 
 function describeMaskedChange({ isCreation }: ChangeDescription, after: Uint8Array | null | undefined): string {

@@ -154,8 +154,10 @@ export async function readStateFileKeys(
     readKeys === undefined
       ? await readBackupKeys(path, needsValue)
       : await runFileParser(path, () => readKeys(needsValue));
-  if (savedState !== undefined)
-    return { index: savedState.index, term: savedState.term, items: savedState.replay.listItems() };
+  if (savedState !== undefined) {
+    const { index, term, replay } = savedState;
+    return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), rows: replay.snapshotRows };
+  }
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });

@@ -58,6 +58,7 @@ export async function openStateReplay(
     gaps: { startIndex: start.index, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: applyEntries(),
     listItems: () => replay.listItems(),
+    listObjects: () => replay.listObjects?.() ?? [],
     createRecorder: (options) => new ForeignRecorder(format, options),
   };
 }

@@ -3,6 +3,7 @@ import { locateAnyLog } from '../locate-any.ts';
 import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { isUnfinishedTail } from '../read-log.ts';
+import { type CallerNamer, createCallerNamer } from './callers.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
@@ -14,6 +15,7 @@ export interface TailItem extends SegmentItem {
 export class ForeignTailReader {
   #location: LogLocation;
   readonly #scan: ForeignScan;
+  readonly #nameCallers: CallerNamer;
   #pendingItems: LogItem[] = [];
   #currentSegment: SegmentFile;
   /** The path, size and mtime of the file that was read last. A poll skips that file if they are unchanged. */
@@ -26,6 +28,7 @@ export class ForeignTailReader {
       onEntry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
       onProblem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
     });
+    this.#nameCallers = createCallerNamer(this.#scan.reader, this.#currentSegment);
   }
 
   /** Yields the new items in batches, or nothing if the files have not changed. */
@@ -42,15 +45,15 @@ export class ForeignTailReader {
       const fingerprint = `${segment.path} ${bytes} ${modifiedAtMs}`;
       if (fingerprint === this.#lastFileFingerprint) continue;
       for await (const _ of this.#scan.readSegment(segment, this.#location)) {
-        yield this.#takeItems(segment, segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY);
+        yield await this.#takeItems(segment, segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY);
       }
       this.#currentSegment = segment;
       this.#lastFileFingerprint = fingerprint;
     }
   }
 
-  #takeItems(segment: SegmentFile, logEndOffset: number): readonly TailItem[] {
-    const items = this.#pendingItems.map((item) => {
+  async #takeItems(segment: SegmentFile, logEndOffset: number): Promise<readonly TailItem[]> {
+    const items = (await this.#nameCallers(this.#pendingItems)).map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
       // Damage at the end may be a write in progress only in an append-only format, which `canIndexesRepeat` marks.
       const isProvisional = isAtEnd && segment.format?.canIndexesRepeat === true;

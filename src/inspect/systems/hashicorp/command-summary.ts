@@ -5,8 +5,9 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, RequestedChange } from '../foreign-entry.ts';
+import { decodeGoTimeMs } from './raft-log.ts';
 
-export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'changes' | 'client'> {
+export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'changes' | 'client' | 'nomad'> {
   /** The program that wrote the command; undefined if its encoding does not identify one. */
   readonly program?: Program;
 }
@@ -33,11 +34,26 @@ export function formatMsgpackValue(value: MsgpackValue | undefined): string {
   return value instanceof Uint8Array ? decodeUtf8(value) : JSON.stringify(toJsonValue(value));
 }
 
-function toJsonValue(value: MsgpackValue): unknown {
+/** Matches the names of the fields in which Consul and Nomad store times. */
+const TIME_FIELD_PATTERN = /(?:Time|Timestamp|At|Until|By|Deadline|Restart)$/;
+
+/** A time is in Go's binary format, or in nanoseconds or seconds since 1970. An unset one gives NaN: null in JSON. */
+function decodeTimeMs(value: MsgpackValue, name: string): number | undefined {
+  // Smaller numbers are durations.
+  if (typeof value === 'bigint' && value > 1e18) return Number(value / 1_000_000n);
+  if (typeof value === 'number' && value > 1e9 && name.endsWith('At')) return value * 1_000;
+  const isGoTime = value instanceof Uint8Array && value.length === 15 && value[0] === 1;
+  return isGoTime ? (decodeGoTimeMs(value) ?? Number.NaN) : undefined;
+}
+
+function toJsonValue(value: MsgpackValue, name = ''): unknown {
+  const timeMs = TIME_FIELD_PATTERN.test(name) ? decodeTimeMs(value, name) : undefined;
+  if (timeMs !== undefined) return new Date(timeMs).toJSON();
   if (value instanceof Uint8Array) return tryDecodeUtf8(value) ?? formatByteCount(value);
-  if (isMsgpackMap(value)) return Object.fromEntries([...value].map(([name, each]) => [name, toJsonValue(each)]));
+  if (isMsgpackMap(value))
+    return Object.fromEntries([...value].map(([field, each]) => [field, toJsonValue(each, field)]));
   if (typeof value === 'bigint') return String(value);
-  return Array.isArray(value) ? value.map(toJsonValue) : value;
+  return Array.isArray(value) ? value.map((each) => toJsonValue(each)) : value;
 }
 
 /** Returns the `bytes` field of a `RequestedChange` if the value is binary, and an empty object otherwise. */

@@ -21,8 +21,8 @@ export function decodeHashicorpPayload(entry: Pick<HashicorpEntry, 'type' | 'dat
   const { type, data, timeMs } = entry;
   const shownKind = KINDS_BY_LOG_TYPE[type] ?? 'unknown';
   if (shownKind === 'command') {
-    const { description, changes, client } = summarizeCommand(data);
-    return { kind: 'foreign', shownKind, timeMs, description, changes, client };
+    const { description, changes, client, nomad } = summarizeCommand(data);
+    return { kind: 'foreign', shownKind, timeMs, description, changes, client, nomad };
   }
   const description =
     type === CONFIGURATION_LOG_TYPE ? describeConfiguration(data) : type === BARRIER_LOG_TYPE ? 'barrier' : '';

@@ -104,11 +104,11 @@ const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas',
 
 /** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */
 function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
-  const { shownKind: kind = 'unknown', client, changes = [] } = foreign?.payload ?? {};
-  return { kind, client, changes: changes.map(toKeyWrite) };
+  const { shownKind: kind = 'unknown', client, caller, changes = [], nomad } = foreign?.payload ?? {};
+  return { kind, client: client ?? caller, changes: changes.map(toKeyWrite), nomad };
 }
 
-function toKeyWrite({ op, key, group, value, bytes, isRead }: RequestedChange): KeyWrite {
+function toKeyWrite({ op, key, namespace, group, value, bytes, isRead }: RequestedChange): KeyWrite {
   const valueBytes = OPERATIONS_WITH_VALUE.has(op) ? (bytes?.length ?? Buffer.byteLength(value)) : undefined;
-  return { op, key, group, isRead: isRead === true, valueBytes };
+  return { op, key, namespace, group, isRead: isRead === true, valueBytes };
 }

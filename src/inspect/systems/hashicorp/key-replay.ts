@@ -1,10 +1,10 @@
-import { encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { EMPTY_BYTES, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import type { KeyStateItem } from '../../replay/key-state.ts';
-import type { LogEntry, RequestedChange } from '../foreign-entry.ts';
+import { type LogEntry, qualifyKey, type RequestedChange } from '../foreign-entry.ts';
 import type { ForeignChange, ForeignEffect, ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
-import { copyOrFingerprint, formatStoredValue } from '../foreign-replay.ts';
+import { copyOrFingerprint, formatStoredValue, isValueNeeded } from '../foreign-replay.ts';
 
-interface StoredItem {
+interface StoredItem extends Pick<RequestedChange, 'key' | 'namespace' | 'lockId'> {
   readonly value: Uint8Array;
   /** The index of the entry that wrote the value; 0 if unknown. */
   readonly modifyIndex: bigint;
@@ -19,21 +19,23 @@ const CONDITION_ASSUMPTION = 'its condition held';
  * show a key's earlier state, a check-and-set on that key is taken to have succeeded: its write is "assumed".
  */
 export class KeyReplay implements ForeignReplay {
+  /** By key, with its namespace. */
   readonly #items = new Map<string, StoredItem>();
-  readonly #needsValue: (key: string) => boolean;
+  readonly #options: ForeignReplayOptions;
   /** The keys whose value or absence the log has shown; undefined if the replay knows all keys. */
   readonly #seenKeys: Set<string> | undefined;
 
-  constructor({ isComplete, needsValue }: ForeignReplayOptions) {
-    this.#seenKeys = isComplete ? undefined : new Set();
-    this.#needsValue = needsValue;
+  constructor(options: ForeignReplayOptions) {
+    this.#seenKeys = options.isComplete ? undefined : new Set();
+    this.#options = options;
   }
 
   apply({ index, foreign }: LogEntry, isUncertain = false): ForeignEffect {
     const requestedChanges = foreign?.payload.changes ?? [];
     const conditionalChanges = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);
     const isAssumed = isUncertain || conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
-    const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
+    const hasFailedCondition = conditionalChanges.some((change) => {
+      const [key, { ifIndex }] = [qualifyKey(change), change];
       const item = this.#items.get(key);
       // Only one check-and-set can replace a version. If the assumed write expected the same index, this entry fails.
       if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.modifyIndex)
@@ -41,26 +43,41 @@ export class KeyReplay implements ForeignReplay {
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
     });
     if (hasFailedCondition) return { changes: [], refusal: 'its condition was false' };
+    const refusal = requestedChanges.map((change) => this.#findLockConflict(change)).find(Boolean);
+    if (refusal !== undefined) return { changes: [], refusal };
     return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)), isUncertain };
   }
 
   /** Sets a key without reporting a change, as when loading a saved state. */
-  restore(key: string, value: Uint8Array, index: bigint, assumedPreviousIndex?: bigint): void {
-    this.#items.set(key, {
-      value: copyOrFingerprint(value, this.#needsValue(key)),
-      modifyIndex: index,
-      assumedPreviousIndex,
-    });
+  restore(
+    key: string,
+    value: Uint8Array,
+    modifyIndex: bigint,
+    details: Pick<StoredItem, 'namespace' | 'lockId' | 'assumedPreviousIndex'> = {},
+  ): void {
+    const item = { ...details, key, modifyIndex };
+    this.#items.set(qualifyKey(item), { ...item, value: copyOrFingerprint(value, isValueNeeded(item, this.#options)) });
   }
 
   *listItems(): Generator<KeyStateItem> {
-    for (const key of [...this.#items.keys()].sort()) {
-      const item = this.#items.get(key);
+    for (const id of [...this.#items.keys()].sort()) {
+      const item = this.#items.get(id);
       if (item === undefined) continue;
+      const { key, namespace, value, modifyIndex, lockId } = item;
       // `words` is the description that is shown in place of a binary value.
-      const descriptionField = tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
-      yield { key, value: item.value, revision: Number(item.modifyIndex) || undefined, ...descriptionField };
+      const words = tryDecodeUtf8(value) === undefined ? formatStoredValue(value) : undefined;
+      const lockField = lockId === undefined ? {} : { properties: { lock: 'held' } };
+      yield { key, namespace, value, revision: Number(modifyIndex) || undefined, words, ...lockField };
     }
+  }
+
+  /** Returns why Nomad refuses a change: only the holder of its lock may write, delete or release a variable. */
+  #findLockConflict(change: RequestedChange): string | undefined {
+    if (!this.#isKeyStateKnown(change)) return undefined;
+    const heldLockId = this.#items.get(qualifyKey(change))?.lockId;
+    if (heldLockId === undefined) return change.op === 'lock-release' ? 'it was not locked' : undefined;
+    const isHolder = change.lockId === heldLockId || (change.op === 'lock-release' && change.lockId === undefined);
+    return isHolder ? undefined : 'another client holds the lock';
   }
 
   #isSeen(key: string): boolean {
@@ -68,43 +85,59 @@ export class KeyReplay implements ForeignReplay {
   }
 
   /** Whether a key's state is known. A change that expects an assumed write's index shows that the write succeeded. */
-  #isKeyStateKnown({ key, ifIndex }: RequestedChange): boolean {
-    const item = this.#items.get(key);
-    return this.#isSeen(key) && (item?.assumedPreviousIndex === undefined || item.modifyIndex === ifIndex);
+  #isKeyStateKnown(change: RequestedChange): boolean {
+    const item = this.#items.get(qualifyKey(change));
+    return (
+      this.#isSeen(qualifyKey(change)) &&
+      (item?.assumedPreviousIndex === undefined || item.modifyIndex === change.ifIndex)
+    );
   }
 
   #applyChange(change: RequestedChange, index: bigint, isAssumed: boolean): readonly ForeignChange[] {
-    const { op, key, isInDeletedRange, isRead } = change;
-    if (isRead === true) return [];
-    if (!op.startsWith('delete')) return [this.#put(change, index, isAssumed)];
-    const keys = isInDeletedRange === undefined ? [key] : [...this.#items.keys()].filter(isInDeletedRange);
-    return keys.flatMap((deletedKey) => {
-      const isKnown = this.#isKeyStateKnown({ ...change, key: deletedKey });
-      const before = this.#items.get(deletedKey);
-      this.#items.delete(deletedKey);
-      if (isAssumed) this.#seenKeys?.delete(deletedKey);
-      else this.#seenKeys?.add(deletedKey);
-      if (before === undefined && isKnown) return [];
-      const assumption = isAssumed ? CONDITION_ASSUMPTION : isKnown ? undefined : 'it existed';
-      const describe = () => ({ text: 'DELETED' });
-      return [{ key: deletedKey, before: (isKnown && before?.value) || null, after: null, assumption, describe }];
-    });
+    if (change.isRead === true) return [];
+    if (change.op === 'lock-release') return [this.#release(change, index)];
+    if (!change.op.startsWith('delete')) return [this.#put(change, index, isAssumed)];
+    const { key, namespace } = change;
+    const id = qualifyKey(change);
+    const isKnown = this.#isKeyStateKnown(change);
+    const before = this.#items.get(id);
+    this.#items.delete(id);
+    if (isAssumed) this.#seenKeys?.delete(id);
+    else this.#seenKeys?.add(id);
+    if (before === undefined && isKnown) return [];
+    const assumption = isAssumed ? CONDITION_ASSUMPTION : isKnown ? undefined : 'it existed';
+    const describe = () => ({ text: 'DELETED' });
+    return [{ key, namespace, before: (isKnown && before?.value) || null, after: null, assumption, describe }];
+  }
+
+  /** Releases a lock. The variable keeps its value, whatever the request contains. */
+  #release(change: RequestedChange, index: bigint): ForeignChange {
+    const item = this.#items.get(qualifyKey(change));
+    if (item !== undefined) this.#items.set(qualifyKey(change), { ...item, lockId: undefined, modifyIndex: index });
+    const assumption = this.#isKeyStateKnown(change) ? undefined : 'it held the lock';
+    const describe = () => ({ text: '', suffix: 'lock released' });
+    const { key, namespace } = change;
+    return { key, namespace, before: item?.value ?? null, after: item?.value ?? EMPTY_BYTES, assumption, describe };
   }
 
   #put(change: RequestedChange, index: bigint, isAssumed: boolean): ForeignChange {
-    const { key, value, bytes = encodeUtf8(value), ifIndex = -1n } = change;
+    const { key, namespace, lockId, value, bytes = encodeUtf8(value), ifIndex = -1n } = change;
     const isKnown = this.#isKeyStateKnown(change);
-    const before = (isKnown && this.#items.get(key)?.value) || null;
+    const before = (isKnown && this.#items.get(qualifyKey(change))?.value) || null;
     const verb = isKnown ? 'created' : 'written';
-    this.#seenKeys?.add(key);
-    this.restore(key, bytes, index, isAssumed ? ifIndex : undefined);
+    const isLockAssumed = lockId !== undefined && !isKnown;
+    const assumption = isAssumed ? CONDITION_ASSUMPTION : isLockAssumed ? 'no other client held the lock' : undefined;
+    this.#seenKeys?.add(qualifyKey(change));
+    const assumedPreviousIndex = assumption === undefined ? undefined : ifIndex;
+    this.restore(key, bytes, index, { namespace, lockId, assumedPreviousIndex });
     const describe = () => ({
       text:
         before === null
           ? `${verb}: ${formatStoredValue(bytes)}`
           : `${formatStoredValue(before)} -> ${formatStoredValue(bytes)}`,
       isCreation: isKnown && before === null,
+      suffix: change.op === 'lock-acquire' ? 'lock acquired' : undefined,
     });
-    return { key, before, after: bytes, assumption: isAssumed ? CONDITION_ASSUMPTION : undefined, describe };
+    return { key, namespace, before, after: bytes, assumption, describe };
   }
 }

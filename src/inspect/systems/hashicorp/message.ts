@@ -1,5 +1,5 @@
 import {
-  decodeMsgpack,
+  decodeMsgpackWithLength,
   isMsgpackMap,
   type MsgpackMap,
   type MsgpackValue,
@@ -17,24 +17,20 @@ export interface MsgpackCommand {
 const TYPE_MASK = 0x7f;
 
 export function decodeMsgpackCommand(data: Uint8Array): MsgpackCommand | undefined {
-  const body = extractBody(data);
-  const fields = decodeMsgpack(body);
+  const body = decodeEntireValue(data.subarray(1));
+  // Consul wraps a config entry in a byte string: first its kind, then its fields.
+  const fields = body instanceof Uint8Array ? decodeEntireValue(body.subarray(measureMsgpack(body))) : body;
   const isMessage = isMsgpackMap(fields) || Array.isArray(fields) || fields === null;
-  if (!isMessage || measureMsgpack(body) !== body.length) return undefined;
-  return { type: getMessageType(data), fields };
+  return isMessage ? { type: getMessageType(data), fields } : undefined;
+}
+
+function decodeEntireValue(bytes: Uint8Array): MsgpackValue | undefined {
+  const decoded = decodeMsgpackWithLength(bytes);
+  return decoded?.length === bytes.length ? decoded.value : undefined;
 }
 
 export function getMessageType(data: Uint8Array): number {
   return (data[0] ?? 0) & TYPE_MASK;
-}
-
-/** Returns the encoded fields. Consul wraps a config entry in a byte string: first its kind, then its fields. */
-function extractBody(data: Uint8Array): Uint8Array {
-  const body = data.subarray(1);
-  const wrapper = decodeMsgpack(body);
-  if (!(wrapper instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;
-  const afterKind = wrapper.subarray(measureMsgpack(wrapper));
-  return afterKind.length > 0 && measureMsgpack(afterKind) === afterKind.length ? afterKind : body;
 }
 
 /** Returns a field as text, or an empty string if it is missing. */

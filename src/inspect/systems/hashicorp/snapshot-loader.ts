@@ -6,9 +6,12 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { addToBoundedTally } from '../../report/tally.ts';
 import type { ForeignReplay } from '../foreign-replay.ts';
+import { MESSAGE_NAMES as CONSUL_MESSAGE_NAMES } from './consul/describe-command.ts';
 import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
+import { decodeToken } from './nomad/tokens.ts';
 import { HashicorpReplay } from './program-replay.ts';
 
 /** A decoded row, or the number of bytes needed to decode it. If that many are already there, the row is damaged. */
@@ -16,6 +19,15 @@ type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } 
 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
 const VAULT_KEY_TAG = 0x0a;
+
+/** The types of the rows in Nomad's snapshots, named as by `nomad operator snapshot inspect`. */
+const NOMAD_ROW_TYPES: Readonly<Record<number, string>> = {
+  ...`Node Job Index Eval Alloc TimeTable PeriodicLaunch JobSummary VaultAccessor JobVersion Deployment ACLPolicy ACLToken
+  SchedulerConfig ClusterMetadata ServiceIdentityTokenAccessor ScalingPolicy CSIPlugin CSIVolume ScalingEvents EventSink
+  ServiceRegistration Variables VariablesQuota RootKeyMeta ACLRole ACLAuthMethod ACLBindingRule NodePool JobSubmission
+  WrappedRootKeys HostVolume`.split(/\s+/),
+  64: 'Namespace',
+};
 
 /**
  * Loads the keys of a snapshot that is fed in chunks. Consul and Nomad write a MessagePack header and then rows, each
@@ -76,14 +88,23 @@ export class SnapshotLoader {
     const body = bytes.subarray(1);
     const decoded = decodeMsgpackWithLength(body);
     if (decoded === undefined) return 1 + measureMsgpack(body);
-    return { length: 1 + decoded.length, apply: () => this.#restoreRow(getMessageType(bytes), decoded.value) };
+    const length = 1 + decoded.length;
+    return { length, apply: () => this.#restoreRow(getMessageType(bytes), decoded.value, length) };
   }
 
-  #restoreRow(type: number, fields: MsgpackValue): void {
-    const { consulReplay, keyReplay } = this.#replay;
+  #restoreRow(type: number, fields: MsgpackValue, rowBytes: number): void {
+    const { consulReplay, keyReplay, jobReplay, tokens, snapshotRows } = this.#replay;
+    // Consul's rows have the types of the messages that set them.
+    const typeName =
+      consulReplay === undefined ? NOMAD_ROW_TYPES[type] : CONSUL_MESSAGE_NAMES[type]?.replace(/^set /, '');
+    addToBoundedTally(snapshotRows, typeName ?? `type ${type}`, rowBytes);
     if (consulReplay !== undefined) return consulReplay.restore({ type, fields });
+    if (typeName === 'Job' && isMsgpackMap(fields)) jobReplay.restore(fields);
+    if (typeName === 'ACLToken' && isMsgpackMap(fields)) tokens.add(decodeToken(fields));
     const variable = decodeNomadVariable(fields);
-    if (variable !== undefined) keyReplay.restore(variable.key, variable.bytes, variable.modifyIndex);
+    if (variable === undefined) return;
+    const { key, bytes, modifyIndex, ...details } = variable;
+    keyReplay.restore(key, bytes, modifyIndex, details);
   }
 
   #decodeVaultRow(bytes: Uint8Array): RowOrNeededBytes {
@@ -93,8 +114,15 @@ export class SnapshotLoader {
     const length = varintLength + messageLength;
     if (length > bytes.length) return length;
     const row = ProtoMessage.decode(bytes.subarray(varintLength, length));
-    // In a Vault row, field 1 is the key and field 2 the value. A row has no modify index, so pass 0.
-    const apply = () => row && this.#replay.keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
-    return row === undefined ? 0 : { length, apply };
+    if (row === undefined) return 0;
+    // In a Vault row, field 1 is the key and field 2 the value.
+    const key = row.getString(1);
+    const apply = () => {
+      // `vault operator raft snapshot inspect` also groups by the first two segments.
+      addToBoundedTally(this.#replay.snapshotRows, key.split('/', 2).join('/'), messageLength);
+      // A row has no modify index, so pass 0.
+      this.#replay.keyReplay.restore(key, row.getBytes(2), 0n);
+    };
+    return { length, apply };
   }
 }

@@ -26,9 +26,9 @@ describe('the time of an entry of Consul, as Go writes it', () => {
 it('names the newest messages of Consul and Nomad, and those of Consul without a datacenter', () => {
   expect(message(17, 'Tokens').description).toMatch(/^set ACL tokens: /);
   expect(message(43, 'ManualIPs').description).toMatch(/^update virtual IP: /);
-  expect(message(0x80 + 62, 'Region').description).toMatch(/^wrapped root keys: /);
-  expect(message(77, 'Region').description).toMatch(/^delete host volume claims: /);
-  expect(message(70, 'Region').description).toMatch(/^message 70: /);
+  expect(message(0x80 + 62, 'Region').description).toBe('wrapped root keys');
+  expect(message(77, 'Region').description).toBe('delete host volume claims');
+  expect(message(70, 'Region').description).toBe('message 70');
   expect(message(3, 'Other').description).toMatch(/^message 3: /);
 });
 

@@ -116,7 +116,7 @@ function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
 }
 
 /** Message names, indexed by type (agent/structs of Consul 2.1). */
-const MESSAGE_NAMES: readonly string[] = [
+export const MESSAGE_NAMES: readonly string[] = [
   'register',
   'deregister',
   'KV',

@@ -1,20 +1,113 @@
 // Recognizes and describes the commands in Nomad's log. Nomad's variables are treated as its keys.
 
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
+import { tryParseJson } from '../../../../lib/json.ts';
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
-import type { RequestedChange } from '../../foreign-entry.ts';
-import { type CommandSummary, summarizeMessage } from '../command-summary.ts';
-import { decodeMsgpackCommand, getTextField, getUint64Field } from '../message.ts';
+import { type NamespacedKey, qualifyKey, type RequestedChange } from '../../foreign-entry.ts';
+import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../command-summary.ts';
+import { decodeMsgpackCommand, getMapField, getTextField, getUint64Field } from '../message.ts';
+
+export interface NomadRequest {
+  readonly type: number;
+  readonly fields: MsgpackMap;
+}
+
+export const REGISTER_JOB_TYPE = 4;
+const DEREGISTER_JOB_TYPE = 5;
+const DEREGISTER_JOBS_TYPE = 26;
+
+/** Each of Nomad's messages has one of these fields. `Datacenter` would not do, because Consul's have it too. */
+const IDENTIFYING_FIELDS = [
+  'Region',
+  'AllocsUpdated',
+  'DeploymentUpdate',
+  'ClusterID',
+  'ScalingEvent',
+  'Claims',
+  'OneTimeSecretID',
+];
+
+/** The fields that tell what a message is about, if it names no job. None of them contains a secret. */
+const SUBJECT_FIELDS = ['NodeID', 'AccessorID', 'AccessorIDs', 'Names', 'Namespaces', 'Status', 'Eligibility'];
+
+/** Returns undefined if the command is from another program. */
+export function decodeNomadRequest(data: Uint8Array): NomadRequest | undefined {
+  const { type = 0, fields } = decodeMsgpackCommand(data) ?? {};
+  return isMsgpackMap(fields) && IDENTIFYING_FIELDS.some((name) => fields.has(name)) ? { type, fields } : undefined;
+}
 
 /** Returns undefined if the command is from another program. */
 export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {
-  const message = decodeMsgpackCommand(data);
-  // `Region` identifies Nomad. `Datacenter` does not, because Consul's messages have it too.
-  if (message === undefined || !isMsgpackMap(message.fields) || !message.fields.has('Region')) return undefined;
-  const { type, fields } = message;
-  return summarizeMessage('Nomad', MESSAGE_NAMES[type] || `message ${type}`, {
-    fields,
-    changes: listKeyChanges(fields),
+  const request = decodeNomadRequest(data);
+  if (request === undefined) return undefined;
+  const { type, fields } = request;
+  const messageType = MESSAGE_NAMES[type] || `message ${type}`;
+  const changes = listKeyChanges(fields);
+  const jobs = listJobs(request);
+  const nomad = {
+    messageType,
+    jobs: [...new Set(jobs.map((job) => job.replace(/\/(dispatch|periodic)-\d.*/, '/$1-*')))],
+    authToken: getTextField(fields, 'AuthToken'),
+    formatMessage: () => summarizeMessage('Nomad', messageType, { fields, changes }).description,
+  };
+  const description =
+    changes.map((change) => `${change.op} variable ${qualifyKey(change)}`)[0] ??
+    describeJobRequest(request, jobs.join(', ')) ??
+    [messageType, (jobs.length > 0 ? jobs : listSubjects(fields)).join(', ')].filter(Boolean).join(': ');
+  return { program: 'Nomad', description, changes, nomad };
+}
+
+function describeJobRequest(request: NomadRequest, jobNames: string): string | undefined {
+  const { type, fields } = request;
+  if (type === REGISTER_JOB_TYPE)
+    return `${getMapField(fields, 'Job')?.get('Dispatched') === true ? 'dispatch' : 'register'} job ${jobNames}`;
+  const event = getMapField(fields, 'ScalingEvent');
+  if (typeof event?.get('Count') === 'number') {
+    const counts = `from ${getTextField(event, 'PreviousCount')} to ${getTextField(event, 'Count')}`;
+    return `scale job ${jobNames}, group ${getTextField(fields, 'TaskGroup')}, ${counts}`;
+  }
+  const stops = listStoppedJobs(request).map((job) => `${qualifyKey(job)}${job.isPurge ? ' (purge)' : ''}`);
+  return stops.length === 0 ? undefined : `stop job ${stops.join(', ')}`;
+}
+
+/** Lists the objects in a message, such as its evaluations or its node. */
+function listObjects(fields: MsgpackMap): readonly MsgpackMap[] {
+  return [...fields.values()].flat().filter(isMsgpackMap);
+}
+
+function listSubjects(fields: MsgpackMap): readonly string[] {
+  const names = listObjects(fields).map((object) => object.get('Name'));
+  const values = [...names, ...SUBJECT_FIELDS.flatMap((name) => fields.get(name))];
+  return values.filter((value) => value instanceof Uint8Array && value.length > 0).map(formatMsgpackValue);
+}
+
+/** Lists the jobs that a message names, with their namespaces. */
+function listJobs(request: NomadRequest): readonly string[] {
+  const { fields } = request;
+  const job = getMapField(fields, 'Job');
+  const referrers = [fields, ...listObjects(fields)].filter((object) => getTextField(object, 'JobID') !== '');
+  const jobs = [
+    ...(job === undefined ? [] : [getNamespacedKey(job)]),
+    ...listStoppedJobs(request),
+    ...referrers.map((object) => getNamespacedKey(object, 'JobID')),
+  ];
+  return [...new Set(jobs.map(qualifyKey))];
+}
+
+export function getNamespacedKey(fields: MsgpackMap, idField = 'ID'): NamespacedKey {
+  return { key: getTextField(fields, idField), namespace: getTextField(fields, 'Namespace') || 'default' };
+}
+
+export function listStoppedJobs({
+  type,
+  fields,
+}: NomadRequest): readonly (NamespacedKey & { readonly isPurge: boolean })[] {
+  if (type === DEREGISTER_JOB_TYPE)
+    return [{ ...getNamespacedKey(fields, 'JobID'), isPurge: fields.get('Purge') === true }];
+  if (type !== DEREGISTER_JOBS_TYPE) return [];
+  return [...(getMapField(fields, 'Jobs') ?? [])].map(([id, options]) => {
+    const { ID: key = id, Namespace: namespace } = Object(tryParseJson(id));
+    return { key, namespace, isPurge: isMsgpackMap(options) && options.get('Purge') === true };
   });
 }
 
@@ -22,22 +115,21 @@ export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefi
 const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
 
 function listKeyChanges(fields: MsgpackMap): readonly RequestedChange[] {
-  const variable = decodeNomadVariable(fields.get('Var'));
-  if (variable === undefined) return [];
-  const { key, bytes, modifyIndex } = variable;
+  const decoded = decodeNomadVariable(fields.get('Var'));
+  if (decoded === undefined) return [];
+  const { modifyIndex, ...variable } = decoded;
   const op = getTextField(fields, 'Op');
-  return [{ op, key, value: '', bytes, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: modifyIndex } : {}) }];
+  return [{ op, value: '', ...variable, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: modifyIndex } : {}) }];
 }
 
 /** Decodes a variable in a request or a snapshot. Its value is encrypted. */
-export function decodeNomadVariable(
-  fields: MsgpackValue | undefined,
-): { readonly key: string; readonly bytes: Uint8Array; readonly modifyIndex: bigint } | undefined {
+export function decodeNomadVariable(fields: MsgpackValue | undefined) {
   if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
-  const data = fields.get('Data');
+  const [data, lock] = [fields.get('Data'), getMapField(fields, 'Lock')];
   return {
-    key: getTextField(fields, 'Path'),
+    ...getNamespacedKey(fields, 'Path'),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
+    lockId: lock && getTextField(lock, 'ID'),
     modifyIndex: getUint64Field(fields, 'ModifyIndex'),
   };
 }
