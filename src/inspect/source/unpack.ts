@@ -39,7 +39,7 @@ const LAYERS_MAX = 3;
 /** Patterns for the first bytes of a file, decoded as Latin-1. */
 const GZIP_PATTERN = /^\x1f\x8b\x08/;
 const ZIP_PATTERN = /^PK\x03\x04/;
-const HASHICORP_TAR_PATTERN = /^meta\.json\0/;
+const HASHICORP_TAR_PATTERN = /^(\.\/)?(meta\.json|state\.bin|SHA256SUMS(\.sealed)?)\0/;
 
 const UNREAD_FORMATS: readonly (readonly [pattern: RegExp, description: string, command: string])[] = [
   [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', 'zstd -dc FILE | raft log verify -'],

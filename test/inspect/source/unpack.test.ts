@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { checkStateFile } from '../../../src/inspect/source/foreign/state-file.ts';
+import { checkStateFile, readStateFileKeys } from '../../../src/inspect/source/foreign/state-file.ts';
 import { unpackFile } from '../../../src/inspect/source/unpack.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -75,7 +75,9 @@ describe('a file beside the log of a server', () => {
   });
 
   it.each(['', '/state.bin'])('is checked as a snapshot: SNAPSHOT%s', async (file) => {
-    const check = await checkStateFile(fixturePath(`consul/raft/snapshots/2-40-1798119119572${file}`), 'NAME');
+    const path = fixturePath(`consul/raft/snapshots/2-40-1798119119572${file}`);
+    expect(await readStateFileKeys(path, () => true)).toMatchObject({ index: 40n, term: 2n });
+    const check = await checkStateFile(path, 'NAME');
     expect(check?.report).toMatchObject({ ok: true, facts: [{ name: 'index', value: '40' }] });
   });
 });

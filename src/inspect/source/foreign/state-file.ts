@@ -1,10 +1,11 @@
 // Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
 import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
+import { tryParseJson } from '../../../lib/json.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
@@ -23,6 +24,7 @@ import type { SavedReplay } from '../../systems/foreign-replay.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import { suggestBackupRestore } from '../../systems/hashicorp/advice.ts';
 import { BackupChecker } from '../../systems/hashicorp/backup.ts';
+import { readSnapshot } from '../../systems/hashicorp/saved-states.ts';
 import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
 import { findSnapshotProblem, parseSnapshotIndex } from '../../systems/hashicorp/snapshots.ts';
 import { createFact, findFact, type StateFormat } from '../../systems/log-format.ts';
@@ -148,12 +150,9 @@ export async function readStateFileKeys(
   path: string,
   needsValue: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
-  const readKeys = (await detectStateFormat(path))?.readKeys;
-  if (readKeys === undefined && !isGzip(await readHeaderOrEmpty(path))) return undefined;
-  const savedState =
-    readKeys === undefined
-      ? await readBackupKeys(path, needsValue)
-      : await runFileParser(path, () => readKeys(needsValue));
+  const load = await findStateLoader(path, needsValue);
+  if (load === undefined) return undefined;
+  const savedState = await load();
   if (savedState !== undefined) {
     const { index, term, replay } = savedState;
     return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), rows: replay.snapshotRows };
@@ -161,6 +160,20 @@ export async function readStateFileKeys(
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
+}
+
+async function findStateLoader(path: string, needsValue: (key: string) => boolean) {
+  const directory = findSnapshotDirectory(path);
+  if (directory !== undefined)
+    return async () => {
+      const meta = Object(tryParseJson(await readFile(join(directory, 'meta.json'), 'utf8').catch(() => '')));
+      if (!Number.isInteger(meta.Index) || !Number.isInteger(meta.Term)) return undefined;
+      const position = { index: BigInt(meta.Index), term: BigInt(meta.Term) };
+      return await readSnapshot('.', createServerFiles(directory), position, needsValue);
+    };
+  const format = await detectStateFormat(path);
+  if (format !== undefined) return () => runFileParser(path, () => format.readKeys(needsValue));
+  return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;
 }
 
 /** Reports a file that is empty or all zeros, such as a backup that the file system lost. */

@@ -60,6 +60,6 @@ function maskSecretValue(
 /** Whether a value is a Kubernetes Secret. The key prefix is configurable, so the object's kind is checked too. */
 export function isKubernetesSecret(key: string, value: Uint8Array): boolean {
   if (value.length === 0) return false;
-  if (key.startsWith('/registry/secrets/')) return true;
+  if (/^\/(registry|kubernetes\.io)\/secrets\//.test(key)) return true;
   return findKubernetesKind(value) === 'Secret';
 }

@@ -1,6 +1,7 @@
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
+import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { ForeignReplay, SavedStateSource } from '../foreign-replay.ts';
+import type { ForeignReplay, SavedReplay, SavedStateSource } from '../foreign-replay.ts';
 import type { ServerFiles } from '../log-format.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 import { findSnapshotProblem, listHashicorpSnapshots } from './snapshots.ts';
@@ -13,14 +14,22 @@ export async function listSavedStates(raftDirectory: string, files: ServerFiles)
   return [
     ...snapshots.map(({ path, index, term }) => ({
       index,
-      read: async (needsFullValue: (key: string) => boolean) => {
-        if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
-        const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(needsFullValue));
-        return replay && { replay, index, term };
-      },
+      read: (needsFullValue: (key: string) => boolean) => readSnapshot(path, files, { index, term }, needsFullValue),
     })),
     { read: async (needsFullValue) => await files.read(vaultDatabasePath, () => readVaultKeys(needsFullValue)) },
   ];
+}
+
+/** Loads the snapshot in the directory `path`. Returns undefined if it is damaged. */
+export async function readSnapshot(
+  path: string,
+  files: ServerFiles,
+  position: Position,
+  needsFullValue: (key: string) => boolean,
+): Promise<SavedReplay | undefined> {
+  if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
+  const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(needsFullValue));
+  return replay && { replay, ...position };
 }
 
 function* loadReplayFromSnapshot(needsFullValue: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
