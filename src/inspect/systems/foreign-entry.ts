@@ -48,6 +48,7 @@ export interface ForeignMember {
   readonly name?: string;
   /** The URLs at which the other members reach this one. */
   readonly peerUrls?: readonly string[];
+  readonly clientUrls?: readonly string[];
   /** Set if the member has been permanently removed from the cluster. */
   readonly isRemoved?: true;
 }

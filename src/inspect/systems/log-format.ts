@@ -159,11 +159,13 @@ export interface StateFormat {
   /** Checks an entire file that no process is writing. */
   check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
-  readDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
+  readDiskUsage(fileBytes: number, clientFlags?: string): ReadSteps<DatabaseDiskUsage | undefined>;
+  /** Returns the flags that the system's client needs on this machine. Paths are relative to the database's directory. */
+  findClientFlags?(files: ServerFiles): Promise<string>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
   readKeys(needsValue: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
-  suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
+  suggestRepair(quotedPath: string, siblingNames: readonly string[], report: StateReport): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
   suggestUsage?(quotedPath: string, report: StateReport): readonly string[];
   readonly missingLogCase: MissingLogCase;

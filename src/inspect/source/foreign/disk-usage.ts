@@ -6,7 +6,7 @@ import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { DiskUsageReport } from '../log-source.ts';
 import { type OnProgress, readLogSize } from '../progress.ts';
-import { runFileParser } from './server-files.ts';
+import { createServerFiles, runFileParser } from './server-files.ts';
 import { detectStateFormat } from './state-file.ts';
 
 /** Breaks down the disk usage of a log and the database next to it. Undefined without a readable database. */
@@ -36,7 +36,10 @@ async function measureFile(
   format: StateFormat,
   onProgress: OnProgress = () => {},
 ): Promise<DiskUsageReport | undefined> {
-  const usage = await runFileParser(file, (bytes) => withProgress(format.readDiskUsage(bytes), bytes, onProgress));
+  const flags = await format.findClientFlags?.(createServerFiles(dirname(file)));
+  const usage = await runFileParser(file, (bytes) =>
+    withProgress(format.readDiskUsage(bytes, flags), bytes, onProgress),
+  );
   return usage && { file, ...usage };
 }
 

@@ -62,7 +62,9 @@ export async function checkStateFile(
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
   const siblingFiles = await readdir(dirname(path)).catch(() => []);
-  const advice = report.ok ? format.suggestUsage?.(quotedPath, report) : format.suggestRepair(quotedPath, siblingFiles);
+  const advice = report.ok
+    ? format.suggestUsage?.(quotedPath, report)
+    : format.suggestRepair(quotedPath, siblingFiles, report);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
 }
 

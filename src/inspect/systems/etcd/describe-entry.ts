@@ -85,10 +85,11 @@ function describeMemberChange(type: bigint, id: bigint): string {
 /** Parses a member's name and peer URLs from JSON. Omits whatever is missing. */
 export function parseMemberAttributes(json: string): Omit<ForeignMember, 'id'> {
   try {
-    const { name, peerURLs }: { name?: unknown; peerURLs?: unknown } = JSON.parse(json);
+    const { name, peerURLs, clientURLs }: Record<string, unknown> = JSON.parse(json);
     return {
       ...(typeof name === 'string' && name !== '' ? { name } : {}),
       ...(Array.isArray(peerURLs) ? { peerUrls: peerURLs.map(String) } : {}),
+      ...(Array.isArray(clientURLs) ? { clientUrls: clientURLs.map(String) } : {}),
     };
   } catch {
     // The removal of a member carries no JSON.

@@ -86,8 +86,9 @@ export class WalReader implements ForeignReader {
     else this.#resumePoint = { name: file.name, offset: 0, progress: this.#progress };
     yield* this.#readRecords(file, this.#resumePoint.offset);
     const { offset } = this.#resumePoint;
-    // The resume point advances with each valid record, so 0 means that the file has none.
-    if (offset === 0) {
+    // The resume point advances with each valid record, so 0 means that the file has none. etcd accepts that of a
+    // last file that follows others.
+    if (offset === 0 && !(file.isLast && this.#member !== undefined)) {
       const detail = 'it has no valid record, and etcd refuses to start';
       this.#report({ kind: 'not-a-log', offset, end: file.fileBytes, detail, fatal: true });
     } else if (file.isLast) this.#checkCommitIndex(offset);
