@@ -19,7 +19,11 @@ export class WalWriter {
   put(index: number, term: number, valueBytes = 10): this {
     const value = new Uint8Array(valueBytes).fill(0x76);
     const request = field(4, concatBytes([field(1, Buffer.from(`k${index}`)), field(2, value)]));
-    return this.#write('entry', concatBytes([message(0n, BigInt(term), BigInt(index)), field(4, request)]));
+    return this.entry(index, term, request);
+  }
+
+  entry(index: number, term: number, command: Uint8Array): this {
+    return this.#write('entry', concatBytes([message(0n, BigInt(term), BigInt(index)), field(4, command)]));
   }
 
   state(term: number, commit: number): this {

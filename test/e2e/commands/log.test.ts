@@ -56,7 +56,7 @@ it('raft log verify says whether a server of another system would start, also as
     system: 'etcd',
     ok: false,
     failure,
-    advice: expect.arrayContaining([expect.stringContaining('etcdctl member remove bc1f94b7f713fbd3')]),
+    advice: expect.arrayContaining([expect.stringContaining(' member remove bc1f94b7f713fbd3')]),
   });
 });
 
@@ -157,7 +157,7 @@ it('raft log stats shows what takes the space in a backup, also from standard in
   expect(JSON.parse(file.stdout)).toMatchObject({
     space: { file: backup, isExact: true, parts: [{ name: 'currentKeys', bytes: 1459 }, {}, {}, {}, {}] },
   });
-  expect(input).toMatchObject({ code: 0, stdout: expect.stringContaining('etcdctl defrag') });
+  expect(input).toMatchObject({ code: 0, stdout: expect.stringContaining(' defrag --cluster') });
 });
 
 describe('raft log repair', () => {

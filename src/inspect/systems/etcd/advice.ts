@@ -1,147 +1,154 @@
-// Builds the `etcdctl` and `etcdutl` commands to suggest for replacing or restoring a broken etcd member.
+// Builds the commands that replace or restore a broken etcd member. They can be pasted: none deletes a file, and a
+// command that fails stops those that depend on it.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
-import {
-  type CheckedLog,
-  findFact,
-  findUnusedName,
-  type RestorableState,
-  type ServerFiles,
-  type StateReport,
-} from '../log-format.ts';
+import { findFact } from '../log-format.ts';
+import { type AdviceContext, chainCommands, formatEtcdctl, quoteOrRequire, requireVariable } from './advice-context.ts';
+import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './advice-distributions.ts';
+import { formatTlsFlags } from './installation.ts';
 import type { EtcdDatabaseReport } from './replay/database.ts';
 
-/** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
-const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
+/** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
+const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 
-const PLACEHOLDER_MEMBER: Required<Pick<ForeignMember, 'name' | 'peerUrls'>> = {
-  name: 'NAME',
-  peerUrls: ['http://HOST:2380'],
-};
+const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, with its own name and URL.';
 
-/** The values about a member that go into the suggested commands, quoted for a shell. */
-export interface MemberCommandArgs {
-  /** The member ID; undefined without a log, because only the log records it. */
-  readonly id: string | undefined;
-  readonly name: string;
-  readonly peerUrls: string;
-  /** All members, in the syntax of `--initial-cluster`. */
-  readonly initialCluster: string;
-  readonly hasOtherMembers: boolean;
-  readonly dataDirectory: string;
-  /** Unused names in the data directory: one to move the member's files aside to, and one to restore into. */
-  readonly moveAsideDirectory: string;
-  readonly restoreDirectory: string;
-}
-
-/** Collects the command arguments. `files.directory` is `member/wal` or, without a log, `member/snap`. */
-export async function collectMemberCommandArgs(
-  log: CheckedLog | undefined,
-  files: ServerFiles,
-  database: EtcdDatabaseReport | undefined,
-): Promise<MemberCommandArgs> {
-  const id = log && findFact(log.facts, 'member');
-  const databaseMembers = database?.members ?? [];
-  const logMembers = (await log?.readMembers()) ?? new Map<string, ForeignMember>();
-  const members =
-    databaseMembers.length > 0
-      ? databaseMembers
-      : [...logMembers.values()].filter(({ isRemoved }) => isRemoved !== true);
-  const onlyMember = members.length === 1 ? members[0] : undefined;
-  const knownMember =
-    id === undefined ? onlyMember : (databaseMembers.find((member) => member.id === id) ?? logMembers.get(id));
-  const thisMember = { id: '', ...PLACEHOLDER_MEMBER, ...knownMember };
-  const isInDataDirectory = MEMBER_SUBDIRECTORY_PATTERN.test(files.directory);
-  const takenNames = isInDataDirectory ? await files.list('../..') : [];
+export function buildProcedures(context: AdviceContext): Procedures {
+  const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
+  if (installation?.kind === 'k3s' || installation?.kind === 'rke2')
+    return buildRancherProcedures(context, installation);
+  if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context, installation);
+  const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
+  const { stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
+  // A running etcd holds a lock on its database.
+  const awaitExit = database === undefined ? [] : [`flock --verbose -w 30 ${dataDirectory}/member/snap/db true`];
+  const moveAside = `mv -T ${dataDirectory}/member ${oldDirectory}`;
+  const others = members.filter((member) => member !== self);
+  const etcdctl = formatEtcdctl(others, formatTlsFlags(installation));
+  const { name, peerUrls } = quoteMember(self);
+  const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'its ID in etcdctl member list');
+  const restoresBackup = database?.isReadable !== true;
+  const source = restoresBackup
+    ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
+    : `${dataDirectory}/member/snap/db --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
   return {
-    id,
-    name: quoteShellArg(thisMember.name),
-    peerUrls: quoteShellArg(thisMember.peerUrls.join(',')),
-    initialCluster: quoteShellArg(
-      (members.length === 0 ? [thisMember] : members).map(formatInitialClusterEntry).join(','),
-    ),
-    hasOtherMembers: members.length !== 1,
-    dataDirectory: isInDataDirectory
-      ? quoteShellArg(files.directory.replace(MEMBER_SUBDIRECTORY_PATTERN, '') || '.')
-      : 'DATA-DIRECTORY',
-    moveAsideDirectory: findUnusedName('member.old', takenNames),
-    restoreDirectory: findUnusedName('new', takenNames),
+    rejoin: [
+      ...stop,
+      // `member add` fails while the old member exists. So these two need no `&&`, and can be pasted again.
+      ...(self?.isRemoved ? [] : [`${etcdctl} member remove ${id}`]),
+      ...chainCommands([...awaitExit, `${etcdctl} member add ${name} --peer-urls=${peerUrls}`, moveAside, ...join]),
+    ],
+    restore: [
+      ...stop,
+      ...chainCommands([
+        ...awaitExit,
+        `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
+        `  ${formatMemberFlags(self, members)}`,
+        `chown -R --reference=${dataDirectory} ${newDirectory}`,
+        `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
+        ...start,
+      ]),
+      ...(members.length === 1 ? [] : [OTHER_MEMBERS_NOTE]),
+    ],
+    restoresBackup,
+    continueAlone: [
+      ...stop,
+      ...chainCommands([...awaitExit, `cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
+    ],
   };
 }
 
-function formatInitialClusterEntry(member: ForeignMember): string {
-  const { name, peerUrls } = { ...PLACEHOLDER_MEMBER, ...member };
-  return peerUrls.map((url) => `${name}=${url}`).join(',');
+/** The lines that stop etcd, and that start it: as before, as a new member, and as the only member. */
+type EtcdControl = Readonly<Record<'stop' | 'start' | 'join' | 'force', readonly string[]>>;
+
+/** The files do not show what runs a service or with which options, so its operator stops and starts it. */
+function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
+  const { name } = quoteMember(self);
+  return {
+    stop: ['# Stop etcd on this machine first.'],
+    start: ["echo 'Now start etcd.'"],
+    join: ["echo 'Now start etcd with the settings above.'"],
+    force: [
+      `etcd --name ${name} --data-dir ${dataDirectory} --force-new-cluster   # only once, with its other options`,
+    ],
+  };
 }
 
-/** Returns the steps that re-add a member with an empty data directory, so that it copies the data from the others. */
-export function suggestMemberRejoin(
-  { id = 'ID   # see `etcdctl member list`', name, peerUrls, dataDirectory, moveAsideDirectory }: MemberCommandArgs,
-  isAlreadyRemoved = false,
-): readonly string[] {
+/** The kubelet runs a static pod as long as its manifest is in the directory `manifests`. */
+function controlStaticPod(manifestPath: string, { self, members }: AdviceContext): EtcdControl {
+  const cluster = formatInitialCluster(self?.isRemoved ? [...members, self] : members);
+  const manifest = quoteShellArg(manifestPath);
+  const parked = quoteShellArg(manifestPath.replace(/manifests\/(?=[^/]+$)/, ''));
+  const start = `mv ${parked} ${manifest}`;
+  const setFlag = (flag: string, value: string) => {
+    const script = `/- --${flag}=/d; s|^\\( *- \\)--data-dir=.*|&\\n\\1--${flag}=${value.replaceAll(/[\\&|\n]/g, '\\$&')}|`;
+    return `sed -i ${quoteShellArg(script)} ${parked}`;
+  };
+  return {
+    stop: [
+      '# kubeadm installs neither etcdctl nor etcdutl. Get them from https://github.com/etcd-io/etcd/releases first.',
+      `mv ${manifest} ${parked}`,
+    ],
+    start: [start],
+    join: [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
+    force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd serves`],
+  };
+}
+
+function quoteMember(member: ForeignMember | undefined): { readonly name: string; readonly peerUrls: string } {
+  return {
+    name: quoteOrRequire(member?.name, 'MEMBER_NAME', 'the name of this member'),
+    peerUrls: quoteOrRequire(member?.peerUrls?.join(','), 'MEMBER_URL', 'the peer URL of this member'),
+  };
+}
+
+/** A member that has never started has no name yet, so its ID stands in. */
+function formatInitialCluster(members: readonly ForeignMember[]): string {
+  return members.flatMap(({ id, name = id, peerUrls = [] }) => peerUrls.map((url) => `${name}=${url}`)).join(',');
+}
+
+/** The new token gives the restored cluster new IDs, so that a member that still has the old data cannot join it. */
+function formatMemberFlags(self: ForeignMember | undefined, members: readonly ForeignMember[]): string {
+  const { name, peerUrls } = quoteMember(self);
+  const cluster = quoteOrRequire(formatInitialCluster(members), 'CLUSTER', 'NAME=URL of each member');
+  const token = quoteShellArg(['restored', ...members.map(({ id }) => id).sort()].slice(0, 2).join('-'));
+  return `--name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${cluster} --initial-cluster-token ${token}`;
+}
+
+/** Returns the steps that restore an intact backup or database file, if it needs flags that are easy to miss. */
+export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
+  const hasHash = findFact(report.facts, 'hash') !== undefined;
+  if (hasHash && !report.isKubernetes) return [];
+  const [, root, program] = /^'?(.*)\/var\/lib\/rancher\/(k3s|rke2)\//.exec(quotedPath) ?? [];
+  if (hasHash && root === '')
+    return [
+      `To restore it, and lose all later writes, stop ${program} on all servers. Then:`,
+      `  ${program} server --cluster-reset --cluster-reset-restore-path=${quotedPath}`,
+    ];
+  const noHashNote =
+    'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: then its end is missing.';
   return [
-    ...(isAlreadyRemoved ? [] : [`  etcdctl member remove ${id}`]),
-    `  etcdctl member add ${name} --peer-urls=${peerUrls}`,
-    'Then here, with etcd stopped:',
-    `  mv ${dataDirectory}/member ${dataDirectory}/${moveAsideDirectory}`,
-    '  # Start etcd with --initial-cluster-state=existing and the --initial-cluster that `member add` printed.',
-  ];
-}
-
-/**
- * Returns the steps that bootstrap a new cluster from the member's database, or from a backup if the database is not
- * intact. The first line is a heading; the commands follow, indented by two spaces.
- */
-export function suggestDatabaseRestore(
-  args: MemberCommandArgs,
-  database: EtcdDatabaseReport | undefined,
-): readonly string[] {
-  const { name, peerUrls, initialCluster, hasOtherMembers, dataDirectory, moveAsideDirectory, restoreDirectory } = args;
-  const isIntact = database?.ok === true;
-  const whichDatabaseText = hasOtherMembers
-    ? 'that of the member with the highest consistent index'
-    : 'this one is whole';
-  const restoreSourceArgs = isIntact ? `${dataDirectory}/member/snap/db --skip-hash-check` : 'BACKUP';
-  return [
-    isIntact
-      ? `restore a state (${whichDatabaseText}):`
-      : `restore the last backup${hasOtherMembers ? ', or member/snap/db of another member with --skip-hash-check' : ''}:`,
-    `  etcdutl snapshot restore ${restoreSourceArgs} --data-dir ${dataDirectory}/${restoreDirectory} \\`,
-    `    --name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${initialCluster}`,
-    `  mv ${dataDirectory}/member ${dataDirectory}/${moveAsideDirectory} && mv ${dataDirectory}/${restoreDirectory}/member ${dataDirectory}/`,
-    `  rmdir ${dataDirectory}/${restoreDirectory}`,
-    `  chown -R --reference=${dataDirectory} ${dataDirectory}/member`,
-    ...(hasOtherMembers ? ['  # The same on each member, from the same file, with its own name and URL.'] : []),
-  ];
-}
-
-/** Returns the database's applied index and the commands that restore it. Undefined if it is damaged or at index 0. */
-export function buildRestorableState(
-  args: MemberCommandArgs,
-  database: EtcdDatabaseReport | undefined,
-): RestorableState | undefined {
-  if (database?.ok !== true || database.consistentIndex === 0) return undefined;
-  const [, ...commands] = suggestDatabaseRestore(args, database);
-  return { appliedIndex: BigInt(database.consistentIndex), commands: commands.map((line) => line.slice(2)) };
-}
-
-/** Returns the steps that restore an intact database file, if it lacks the trailing SHA-256 of a backup. */
-export function suggestRestoreWithoutHash(quotedPath: string, { facts }: StateReport): readonly string[] {
-  if (findFact(facts, 'hash') !== undefined) return [];
-  return [
-    'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: then its end is missing.',
-    'To restore it:',
-    `  etcdutl snapshot restore ${quotedPath} --skip-hash-check`,
+    ...(hasHash ? [] : [noHashNote]),
+    'To restore it into a new data directory, which lacks all later writes:',
+    ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report),
   ];
 }
 
 /** Returns advice for a damaged backup. */
-export function suggestOtherBackup(quotedPath: string): readonly string[] {
-  return [
-    'Save a new backup if the cluster runs: etcdctl snapshot save FILE',
+export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
+  const advice = [
+    'If the cluster runs, save a new backup with `etcdctl snapshot save`.',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',
-    'If there is none, and only the hash of this one is wrong, restore it with its wrong bytes:',
-    `  etcdutl snapshot restore ${quotedPath} --skip-hash-check`,
   ];
+  if (!report.isReadable) return advice;
+  const command = formatFileRestore(`${quotedPath} --skip-hash-check`, report);
+  return [...advice, 'If there is none, restore this one. Some values may be wrong or missing:', ...command];
+}
+
+function formatFileRestore(source: string, { isKubernetes, members }: EtcdDatabaseReport): readonly string[] {
+  const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
+  if (members.length === 0) return [command];
+  const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`];
+  return [`${command} \\`, `    ${formatMemberFlags(members[0], members)}`, ...note];
 }

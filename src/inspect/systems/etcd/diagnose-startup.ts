@@ -1,19 +1,24 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { CheckedLog, RestorableState, ServerFiles, StartupDiagnosis, StateReport } from '../log-format.ts';
-import { findUnusedName } from '../log-format.ts';
+import { findFact, findUnusedName } from '../log-format.ts';
+import { buildProcedures } from './advice.ts';
 import {
-  buildRestorableState,
-  collectMemberCommandArgs,
-  type MemberCommandArgs,
-  suggestDatabaseRestore,
-  suggestMemberRejoin,
-} from './advice.ts';
-import { ETCD_DATABASE_PATH, readMemberDatabase, readMemberFiles } from './member-files.ts';
-import type { EtcdDatabaseReport } from './replay/database.ts';
+  type AdviceContext,
+  chainCommands,
+  collectAdviceContext,
+  formatEtcdctl,
+  suggestCompaction,
+} from './advice-context.ts';
+import { formatTlsFlags } from './installation.ts';
+import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFiles } from './member-files.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
+
+/** Only a warning, because a restore with etcd 3.4 also leaves the old members in the database. */
+const UNLISTED_MEMBER_WARNING =
+  'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
@@ -28,25 +33,54 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const stateReports = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
+  const context = await collectAdviceContext(log, files, database);
+  const { rejoin, continueAlone } = buildProcedures(context);
+  // `--force-new-cluster` discards the entries after the commit index, but not what the database has applied.
+  const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));
+  const asOnlyMember = { appliedIndex, commands: continueAlone };
   if (failure === undefined && log.ok) {
-    if (memberFiles === undefined) return { stateReports, advice: [] };
-    const warnings = database === undefined ? [MISSING_DATABASE_WARNING] : [];
-    return { stateReports, advice: [...warnings, ...(await suggestStrayFileRecovery(files))] };
+    if (memberFiles === undefined) return { stateReports, advice: [], asOnlyMember };
+    const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];
+    return { stateReports, ...describeStartup(memberFiles), advice, asOnlyMember };
   }
-  const commandArgs = await collectMemberCommandArgs(log, files, database);
   const remedySteps = {
-    replace: suggestMemberReplacement(commandArgs, database),
-    // `true`: the member is already removed, so the steps omit `member remove`.
-    'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(commandArgs, true)],
+    replace: suggestMemberReplacement(context),
+    'add again': ['To bring it back with the data of the others:', ...indent(rejoin)],
+    'free space': suggestFreeingSpace(context),
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
     stateReports,
     failure: failure?.text,
-    advice: [...(failure?.notes ?? []), ...remedySteps],
+    advice: [...(failure?.notes ?? []), ...remedySteps, ...suggestDisarming(context, memberFiles)],
     // `add again` means that the member was removed. Its database no longer lists it, so do not offer a restore.
-    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(commandArgs, database),
+    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(context),
+    asOnlyMember: failure?.isIntact && log.ok ? asOnlyMember : undefined,
   };
+}
+
+function describeStartup({ database, version, starts }: MemberFiles): Pick<StartupDiagnosis, 'verdict' | 'notChecked'> {
+  const isAlone = database?.members.length === 1;
+  const notChecked = [
+    'its settings, certificates and file permissions',
+    'the contents of keys and requests',
+    ...(isAlone ? [] : ['whether the other members have removed it']),
+  ];
+  if (starts.length === 1) {
+    const condition = isAlone ? '' : ', if a majority of its cluster runs';
+    return { verdict: `etcd ${version} would start and serve${condition}.`, notChecked };
+  }
+  const reason = version === undefined ? 'the files do not show its version' : `version ${version} is not known`;
+  return {
+    verdict: 'Nothing was found that keeps etcd from starting and serving.',
+    notChecked: [...notChecked, `which snapshot etcd loads (${reason})`],
+  };
+}
+
+function listWarnings({ database }: MemberFiles, { facts }: CheckedLog): readonly string[] {
+  if (database === undefined) return [MISSING_DATABASE_WARNING];
+  const isListed = database.members.some(({ id }) => id === findFact(facts, 'member'));
+  return isListed || database.members.length === 0 ? [] : [UNLISTED_MEMBER_WARNING];
 }
 
 /** Returns advice for a member that has a database but no WAL. Paths in `files` are relative to `snap`. */
@@ -55,28 +89,60 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
   return [
     'Do not start etcd: it would begin a new log, and could lose its next writes.',
     'With --initial-cluster-state=new in a running cluster, it would end: "has already been bootstrapped".',
-    ...suggestMemberReplacement(await collectMemberCommandArgs(undefined, files, database), database),
+    ...suggestMemberReplacement(await collectAdviceContext(undefined, files, database)),
   ];
 }
 
 /** Returns the commands that restore the database of a member that has no WAL; undefined if it cannot be restored. */
 export async function findRestorableDatabase(files: ServerFiles): Promise<RestorableState | undefined> {
   const database = await readMemberDatabase(files);
-  return buildRestorableState(await collectMemberCommandArgs(undefined, files, database), database);
+  return buildRestorableState(await collectAdviceContext(undefined, files, database));
 }
 
-function suggestMemberReplacement(
-  args: MemberCommandArgs,
-  database: EtcdDatabaseReport | undefined,
-): readonly string[] {
-  const [restoreHeading = '', ...commands] = suggestDatabaseRestore(args, database);
-  if (!args.hasOtherMembers) return [`It is the only member, so ${restoreHeading}`, ...commands];
+function buildRestorableState(context: AdviceContext): RestorableState | undefined {
+  const { restore, restoresBackup } = buildProcedures(context);
+  const appliedIndex = BigInt(context.database?.consistentIndex ?? 0);
+  return restoresBackup || context.database?.ok !== true || appliedIndex === 0n
+    ? undefined
+    : { appliedIndex, commands: restore };
+}
+
+function suggestMemberReplacement(context: AdviceContext): readonly string[] {
+  const { rejoin, restore, restoresBackup } = buildProcedures(context);
+  const appliedIndex = context.database?.consistentIndex ?? 0;
+  const restoreText = restoresBackup
+    ? 'restore the last backup. That loses all writes since it was saved:'
+    : `restore its database. That loses any writes after entry ${appliedIndex}:`;
+  if (context.members.length === 1) return [`It is the only member, so ${restoreText}`, ...indent(restore)];
   return [
-    'If most of the other members run, they have all data. Replace this one. On one of them:',
-    ...suggestMemberRejoin(args),
-    `If most of them are lost, ${restoreHeading}`,
-    ...commands,
+    'If most of the other members run, they have all data. Replace this one:',
+    ...indent(rejoin),
+    'If most of them are lost, run `raft log diff` on all data directories: another member may have newer data.',
+    `If none has, stop all members and ${restoreText}`,
+    ...indent(restore),
   ];
+}
+
+function suggestFreeingSpace({ members, database, installation }: AdviceContext): readonly string[] {
+  const revision = findFact(database?.facts ?? [], 'revision') ?? '1';
+  const { backup, compact, defrag, disarm } = suggestCompaction(members, revision, formatTlsFlags(installation));
+  return [
+    'Start etcd. Then free space, which deletes the old revisions of all keys, and clear the alarm:',
+    // `compact` fails if it has been done before. That must not stop the other two.
+    ...indent([...chainCommands([backup, compact]), ...chainCommands([defrag, disarm])]),
+    'If the keys themselves need that much space, start all members with a larger --quota-backend-bytes.',
+  ];
+}
+
+/** A CORRUPT alarm outlasts both the replacement of its member and a restore. */
+function suggestDisarming({ members, installation }: AdviceContext, files: MemberFiles | undefined): readonly string[] {
+  if (files?.alarms.some(({ isCorrupt }) => isCorrupt) !== true) return [];
+  const etcdctl = formatEtcdctl(members, formatTlsFlags(installation));
+  return ['When only members with good data run, clear the alarm:', `  ${etcdctl} alarm disarm`];
+}
+
+function indent(lines: readonly string[]): readonly string[] {
+  return lines.map((line) => `  ${line}`);
 }
 
 /** Returns a failure if `wal` and `snap` are outside `member`, where etcd does not look for them. */
@@ -109,9 +175,9 @@ async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly st
 function suggestMoveIntoMember(quotedPath: string, takenNames: readonly string[]): readonly string[] {
   return [
     ...(takenNames.includes('member')
-      ? [`  mv ${quotedPath}/member ${quotedPath}/${findUnusedName('member.old', takenNames)}`]
+      ? [`  mv -T ${quotedPath}/member ${quotedPath}/${findUnusedName('member.old', takenNames)} &&`]
       : []),
-    `  mkdir -m 700 ${quotedPath}/member && mv ${quotedPath}/wal ${quotedPath}/snap ${quotedPath}/member/`,
+    `  mkdir -m 700 ${quotedPath}/member && mv ${quotedPath}/wal ${quotedPath}/snap ${quotedPath}/member/ &&`,
     `  chown -R --reference=${quotedPath} ${quotedPath}/member`,
   ];
 }

@@ -1,14 +1,14 @@
 // Tells the log inspector how to read etcd's write-ahead log and its database.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
-import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
+import type { ForeignFormat, StateFormat } from '../log-format.ts';
+import { suggestFileRestore, suggestOtherBackup } from './advice.ts';
 import { diagnoseEtcdStartup, findRestorableDatabase, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
+import { findInstallationOfFiles, formatTlsFlags } from './installation.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { ETCD_DATABASE_PATH } from './member-files.ts';
-import { checkEtcdDatabase } from './replay/database.ts';
+import { checkEtcdDatabase, type EtcdDatabaseReport } from './replay/database.ts';
 import { EtcdEffectReplay } from './replay/effects.ts';
 import { readSavedKeys } from './replay/saved-keys.ts';
 import { createEtcdWritesExtractor } from './replay/writes.ts';
@@ -29,24 +29,14 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   matchesBuckets: (buckets) => buckets.includes('key') && buckets.includes('meta'),
   check: checkEtcdDatabase,
   readDiskUsage: readEtcdDiskUsage,
+  findClientFlags: async (files) => formatTlsFlags(await findInstallationOfFiles(files)),
   readKeys: readSavedKeys,
-  suggestRepair: suggestOtherBackup,
-  suggestUsage: suggestRestoreWithoutHash,
+  suggestRepair: (quotedPath, _, report: EtcdDatabaseReport) => suggestOtherBackup(quotedPath, report),
+  suggestUsage: suggestFileRestore,
   missingLogCase: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
     findRestorable: findRestorableDatabase,
-  },
-};
-
-/** Matches the path of a WAL file inside a data directory. The part before the match is the data directory. */
-const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
-
-const FORCE_NEW_CLUSTER_RECOVERY: QuorumLossRecovery = {
-  discardsUncommitted: true,
-  suggestCommand: (walPath) => {
-    const directory = WAL_PATH_PATTERN.test(walPath) ? walPath.replace(WAL_PATH_PATTERN, '') || '.' : 'DIRECTORY';
-    return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };
 
@@ -83,7 +73,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
     { read: (needsValue) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(needsValue)) },
   ],
   formatValue: formatKubernetesValue,
-  quorumLossRecovery: FORCE_NEW_CLUSTER_RECOVERY,
+  quorumLossRecovery: { discardsUncommitted: true },
   diagnoseStartup: diagnoseEtcdStartup,
 };
 

@@ -1,5 +1,8 @@
 // Recognizes how etcd was installed, by the paths that each installer uses. Advice depends on it.
 
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import type { ServerFiles } from '../log-format.ts';
+
 export type InstallationKind = 'service' | 'kubeadm' | 'k3s' | 'rke2' | 'openshift';
 
 export interface Installation {
@@ -52,4 +55,34 @@ export const INSTALLATIONS: readonly Installation[] = [
 /** Returns the installation that keeps its certificates where `absolutePath` is. */
 export function findInstallationByCertificate(absolutePath: string): Installation | undefined {
   return INSTALLATIONS.find(({ tls }) => tls !== undefined && absolutePath.includes(`${tls.directory}/`));
+}
+
+export interface MountedInstallation extends Installation {
+  /** Where the machine's `/` is mounted, such as `/host`; empty on the machine itself. */
+  readonly root: string;
+}
+
+/** Returns the installation that a member belongs to. `files` are those of its `member/wal` or `member/snap`. */
+export async function findInstallationOfFiles(files: ServerFiles): Promise<MountedInstallation | undefined> {
+  for (const installation of INSTALLATIONS) {
+    const { dataDirectory, manifest, tls } = installation;
+    const root = new RegExp(`^(.*)${dataDirectory}/member/(?:wal|snap)$`).exec(files.absoluteDirectory)?.[1];
+    if (root === undefined) continue;
+    const toRoot = `../..${dataDirectory.replaceAll(/[^/]+/g, '..')}`;
+    const exists = async (path: string) => {
+      const [, directory, name = ''] = /^(.*)\/(.*)$/.exec(path) ?? [];
+      return (await files.list(`${toRoot}${directory}`).catch((): readonly string[] => [])).includes(name);
+    };
+    // The certificates count too, because one stops a static pod by moving its manifest away.
+    if (manifest === undefined || (await exists(manifest)) || (tls !== undefined && (await exists(tls.directory))))
+      return { ...installation, root };
+  }
+  return undefined;
+}
+
+/** Returns the flags that give `etcdctl` the installation's client certificate, each after a space. */
+export function formatTlsFlags(installation: MountedInstallation | undefined): string {
+  const { root, tls } = installation ?? {};
+  const flags = Object.entries(tls?.client ?? {});
+  return flags.map(([flag, name]) => ` --${flag}=${quoteShellArg(`${root}${tls?.directory}/${name}`)}`).join('');
 }

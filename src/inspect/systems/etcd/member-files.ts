@@ -1,8 +1,10 @@
 // Reads the WAL, the snapshots and the database of an etcd member as etcd does at startup.
 
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { checkEtcdDatabase, type EtcdDatabaseReport } from './replay/database.ts';
+import { type Alarm, checkEtcdDatabase, createAlarm, type EtcdDatabaseReport } from './replay/database.ts';
+import { ALARM_ACTIVATE } from './replay/replay.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
 import { findLastEntryIndex, StartupWalReader, type StopPoint } from './startup-reader.ts';
 
@@ -17,6 +19,14 @@ const WAL_NAME_PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 /** The maximum number of times that the WAL is read again because etcd is writing to it. */
 const REREADS_MAX = 5;
 
+/** Which snapshot each known version loads: the newest intact `.snap` file, or the last that the WAL records. */
+const SNAPSHOT_SOURCES = new Map([
+  ['3.4', 'file'],
+  ['3.5', 'file'],
+  ['3.6', 'file'],
+  ['3.7', 'record'],
+]);
+
 /** What etcd would find in a member's files at startup. */
 export interface MemberFiles {
   /** The database `member/snap/db`; undefined if it is missing or empty. */
@@ -25,19 +35,29 @@ export interface MemberFiles {
   readonly stopPoint: StopPoint | undefined;
   /** The two WAL files on either side of a gap in the sequence numbers. */
   readonly sequenceGap: readonly [string, string] | undefined;
-  /** The index of the newest usable snapshot; 0 if there is none. */
+  /** The version of the cluster, such as `3.5`; undefined if the files do not show it. */
+  readonly version: string | undefined;
+  /** How etcd would start. If its version is not known, there is one for each rule that known versions have. */
+  readonly starts: readonly StartFromSnapshot[];
+  /** Whether the WAL has a metadata record, which identifies the member. */
+  readonly hasMetadata: boolean;
+  readonly alarms: readonly Alarm[];
+  readonly commitIndex: number;
+  /** The index of the entry that removes this member; 0 if there is none. */
+  readonly selfRemovalIndex: number;
+  /** The index of the last entry whose command cannot be decoded; 0 if there is none. */
+  readonly undecodableIndex: number;
+}
+
+export interface StartFromSnapshot {
+  /** The index of the snapshot that etcd loads; 0 if there is none. */
   readonly snapshotIndex: number;
   /** Whether the leader sent a database (`INDEX.snap.db`) with that snapshot. It replaces the member's database. */
   readonly hasDatabaseFromLeader: boolean;
-  /** Whether the WAL has a metadata record, which identifies the member. */
-  readonly hasMetadata: boolean;
   /** Whether a WAL file exists that, judging by its name, contains the first entry after the snapshot. */
   readonly hasWalAfterSnapshot: boolean;
   /** The index of the last entry; undefined if entries are missing after the snapshot. */
   readonly lastIndex: number | undefined;
-  readonly commitIndex: number;
-  /** The index of the entry that removes this member; 0 if there is none. */
-  readonly selfRemovalIndex: number;
 }
 
 export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
@@ -47,29 +67,53 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
   const database = await readMemberDatabase(files);
   const walNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
   const wal = await readWalUntilStable(files, walNames);
-  const snapshotIndex = await findNewestSnapshotIndex(files, snapshotNames, wal);
-  const firstNeededWalName = walNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
+  const version = /^\d+\.\d+/.exec(database?.clusterVersion || wal.clusterVersion)?.[0];
+  const source = SNAPSHOT_SOURCES.get(version ?? '');
+  const recordedSnapshots = wal.snapshots.filter(({ index }) => index <= wal.commitIndex);
+  const snapshotIndexes = [
+    ...(source === 'record' ? [] : [await findNewestSnapshotIndex(files, snapshotNames, recordedSnapshots)]),
+    ...(source === 'file' ? [] : [recordedSnapshots.at(-1)?.index ?? 0]),
+  ];
+  const starts = snapshotIndexes.map((snapshotIndex) => {
+    const firstWalName = walNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
+    return {
+      snapshotIndex,
+      hasDatabaseFromLeader: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
+      hasWalAfterSnapshot: firstWalName !== undefined,
+      lastIndex:
+        firstWalName === undefined ? undefined : findLastEntryIndex(wal.entryRuns, snapshotIndex, firstWalName),
+    };
+  });
+  const { stopPoint, hasMetadata, commitIndex, selfRemovalIndex, undecodableIndex } = wal;
+  const walFindings = { stopPoint, hasMetadata, commitIndex, selfRemovalIndex, undecodableIndex };
   return {
     database,
-    stopPoint: wal.stopPoint,
+    version,
+    starts,
+    alarms: listAlarms(database, wal),
     sequenceGap: findSequenceGap(walNames),
-    snapshotIndex,
-    hasDatabaseFromLeader: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
-    hasMetadata: wal.hasMetadata,
-    hasWalAfterSnapshot: firstNeededWalName !== undefined,
-    lastIndex:
-      firstNeededWalName === undefined
-        ? undefined
-        : findLastEntryIndex(wal.entryRuns, snapshotIndex, firstNeededWalName),
-    commitIndex: wal.commitIndex,
-    selfRemovalIndex: wal.selfRemovalIndex,
+    ...walFindings,
   };
+}
+
+/** Returns the alarms that are active once etcd has applied the rest of its log to its database. */
+function listAlarms(database: EtcdDatabaseReport | undefined, { alarmRequests }: StartupWalReader): readonly Alarm[] {
+  let alarms = database?.alarms ?? [];
+  for (const [index, bytes] of alarmRequests) {
+    // etcdserverpb.AlarmRequest: action = 1, member = 2, type = 3. Action 0 only lists the alarms.
+    const request = ProtoMessage.decode(bytes);
+    if (index <= (database?.consistentIndex ?? 0) || request === undefined || request.getUint64(1) === 0n) continue;
+    const alarm = createAlarm(request.getUint64(2), request.getUint64(3));
+    alarms = alarms.filter(({ memberId, isCorrupt }) => memberId !== alarm.memberId || isCorrupt !== alarm.isCorrupt);
+    if (request.getUint64(1) === ALARM_ACTIVATE) alarms = [...alarms, alarm];
+  }
+  return alarms;
 }
 
 /** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */
 export async function readMemberDatabase(files: ServerFiles): Promise<EtcdDatabaseReport | undefined> {
   return await files.read(ETCD_DATABASE_PATH, function* (fileBytes) {
-    return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes);
+    return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes, false);
   });
 }
 
@@ -88,19 +132,18 @@ async function readWalUntilStable(files: ServerFiles, walNames: readonly string[
   }
 }
 
-/** Returns the index of the snapshot that etcd would load (the newest intact one that the WAL records), or 0. */
+/** Returns the index of the newest intact snapshot file that the WAL records, or 0. */
 async function findNewestSnapshotIndex(
   files: ServerFiles,
   snapshotNames: readonly string[],
-  { snapshots, commitIndex }: StartupWalReader,
+  recordedSnapshots: StartupWalReader['snapshots'],
 ): Promise<number> {
-  const committedSnapshots = snapshots.filter(({ index }) => index <= commitIndex);
   const names = snapshotNames.filter((name) => name.endsWith('.snap')).sort();
   for (const name of names.reverse()) {
     const snapshot = await files.read(`${SNAP_DIRECTORY}/${name}`, function* (length) {
       return decodeSnapshotPosition(yield { position: 0, length });
     });
-    if (committedSnapshots.some(({ index, term }) => index === snapshot?.index && term === snapshot.term))
+    if (recordedSnapshots.some(({ index, term }) => index === snapshot?.index && term === snapshot.term))
       return snapshot?.index ?? 0;
   }
   return 0;

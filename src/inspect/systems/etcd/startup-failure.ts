@@ -1,17 +1,25 @@
-import type { CheckedLog } from '../log-format.ts';
-import type { MemberFiles } from './member-files.ts';
+import { type CheckedLog, findFact } from '../log-format.ts';
+import type { MemberFiles, StartFromSnapshot } from './member-files.ts';
 
 /** The reason why an etcd member would not start, would lose data, or would start despite damage. */
 export interface StartupFailure {
   readonly text: string;
   /** Caveats, printed before the repair steps. */
   readonly notes?: readonly string[];
-  /** What to suggest: `replace` the member (the default), `add again` if it was removed, or `none`. */
-  readonly remedy?: 'replace' | 'add again' | 'none';
+  /** What to suggest: `replace` the member (the default), `add again` if it was removed, `free space`, or `none`. */
+  readonly remedy?: 'replace' | 'add again' | 'free space' | 'none';
+  /** Set if the fault is the cluster's, and the member's own data is good. */
+  readonly isIntact?: boolean;
 }
 
-/** Predicts why etcd would fail on a member's files, checking in etcd's own order. Undefined if nothing is wrong. */
+/** Predicts why etcd would fail on a member's files. An unknown version fails only if all known ones do. */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
+  const failures = memberFiles.starts.map((start) => findFailureFrom({ ...memberFiles, ...start }, log));
+  return failures.includes(undefined) ? undefined : failures[0];
+}
+
+/** Makes the checks in etcd's own order. */
+function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: CheckedLog): StartupFailure | undefined {
   const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } = memberFiles;
   const appliedIndex = database?.consistentIndex ?? 0;
   if (database?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
@@ -54,6 +62,21 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
       ),
       remedy: 'add again',
     };
+  if (memberFiles.undecodableIndex > snapshotIndex)
+    return createWontStartFailure(
+      `entry ${memberFiles.undecodableIndex} cannot be decoded`,
+      'unmarshal should never fail',
+    );
+  return (
+    findLostEnd(memberFiles, lastIndex) ??
+    findSilentTruncation(memberFiles, lastIndex, log) ??
+    findAlarm(memberFiles, log) ??
+    findUnnoticedDamage(memberFiles, log)
+  );
+}
+
+function findLostEnd({ database, commitIndex }: MemberFiles, lastIndex: number): StartupFailure | undefined {
+  const appliedIndex = database?.consistentIndex ?? 0;
   if (appliedIndex > lastIndex)
     return {
       text: `Do not start etcd: its log ends with entry ${lastIndex}, but its state has entry ${appliedIndex}.`,
@@ -67,7 +90,29 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
         `Alone, it would start, but lose the next ${appliedIndex - lastIndex} writes.`,
       ],
     };
-  return findSilentTruncation(memberFiles, lastIndex, log) ?? findUnnoticedDamage(memberFiles, log);
+  if (commitIndex > 0 || appliedIndex === 0) return undefined;
+  return { text: 'Do not start etcd: its log has lost its term, its vote and its commit index.' };
+}
+
+function findAlarm({ database, alarms }: MemberFiles, { facts }: CheckedLog): StartupFailure | undefined {
+  if (database?.ok === false || alarms.length === 0) return undefined;
+  const corruptIds = alarms.filter(({ isCorrupt }) => isCorrupt).map(({ memberId }) => memberId);
+  if (corruptIds.length === 0)
+    return {
+      text: 'etcd would start, but refuse writes: it has a NOSPACE alarm.',
+      remedy: 'free space',
+      isIntact: true,
+    };
+  const isCulprit = corruptIds.includes(findFact(facts, 'member') ?? '');
+  const culprit = isCulprit ? 'this member' : `member ${corruptIds.join(', ')}`;
+  // The only member has no other to get better data from.
+  const isIntact = !isCulprit || database?.members.length === 1;
+  return {
+    text: `etcd would start, but refuse reads and writes: it has a CORRUPT alarm for ${culprit}.`,
+    notes: [`The alarm means that the data of ${culprit} differed from that of the others.`],
+    remedy: isIntact ? 'none' : 'replace',
+    isIntact,
+  };
 }
 
 function createWontStartFailure(reason: string, etcdError: string): StartupFailure {
@@ -100,7 +145,12 @@ function findSilentTruncation(
 
 function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: CheckedLog): StartupFailure | undefined {
   if (database?.ok === false)
-    return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };
+    return {
+      text: 'Do not start etcd: its state is damaged, so it can crash or overwrite values.',
+      notes: [
+        'Its keys are still readable. If etcdutl fails or hangs on this database, give it the last backup instead.',
+      ],
+    };
   if (isLogIntact) return undefined;
   return {
     text: 'etcd would start: it does not need what is damaged. But something has changed its log, so check the disk.',

@@ -16,6 +16,8 @@ const STATE_RECORD = 3;
 const CRC_RECORD = 4;
 const SNAPSHOT_RECORD = 5;
 
+const ALARM_FIELD = 10;
+
 interface DecodedRecord {
   readonly type: number;
   readonly crc: number;
@@ -44,10 +46,16 @@ export interface StopPoint {
 export class StartupWalReader {
   readonly entryRuns: EntryRun[] = [];
   readonly snapshots: { readonly index: number; readonly term: number }[] = [];
+  /** etcdserverpb.AlarmRequest, by the index of its entry. */
+  readonly alarmRequests = new Map<number, Uint8Array>();
   commitIndex = 0;
   stopPoint: StopPoint | undefined;
   /** The index of the entry that removes this member from its cluster; 0 if there is none. */
   selfRemovalIndex = 0;
+  /** The index of the last entry whose command cannot be decoded; 0 if there is none. */
+  undecodableIndex = 0;
+  /** The version that the last such request gave the cluster; empty if there is none. */
+  clusterVersion = '';
   #metadata = EMPTY_BYTES;
   #previousCrc = 0;
 
@@ -137,16 +145,27 @@ export class StartupWalReader {
     else this.entryRuns.push({ file, firstIndex: index, lastIndex: index });
     // An entry at or below `selfRemovalIndex` means that a new leader has overwritten the removal.
     if (index <= this.selfRemovalIndex) this.selfRemovalIndex = 0;
-    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.selfRemovalIndex = index;
+    if (index <= this.undecodableIndex) this.undecodableIndex = 0;
+    const command = ProtoMessage.decode(content);
+    if (command?.has(ALARM_FIELD)) this.alarmRequests.set(index, command.getBytes(ALARM_FIELD).slice());
+    else this.alarmRequests.delete(index);
+    if (command === undefined) this.undecodableIndex = index;
+    else if (type !== ENTRY_CONF_CHANGE) this.clusterVersion = findClusterVersion(command) ?? this.clusterVersion;
+    else if (this.#isSelfRemoval(command)) this.selfRemovalIndex = index;
     return undefined;
   }
 
-  #isSelfRemoval(content: Uint8Array): boolean {
-    const change = ProtoMessage.decode(content);
+  #isSelfRemoval(change: ProtoMessage): boolean {
     const selfId = ProtoMessage.decode(this.#metadata)?.getUint64(1);
     // raftpb.ConfChange: type = 2, member ID = 3.
-    return change?.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && change.getUint64(3) === selfId;
+    return change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && change.getUint64(3) === selfId;
   }
+}
+
+/** Since 3.6, request 1300 sets the version. Before, a v2 request does (path = 3, value = 4). */
+function findClusterVersion(request: ProtoMessage): string | undefined {
+  if (request.has(1300)) return request.getMessage(1300)?.getString(1);
+  return request.has(3) && request.getString(3) === '/0/version' ? request.getString(4) : undefined;
 }
 
 /** Returns etcd's last index after it loads a snapshot and the WAL files from `startFile` on. Undefined at a gap. */

@@ -121,8 +121,8 @@ describe('a member of etcd', () => {
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
       code: 'damaged',
       suggestions: expect.arrayContaining([
-        '  etcdctl member remove ID   # see `etcdctl member list`',
-        `  mv ${dir.path}/member ${dir.path}/member.old`,
+        expect.stringMatching(/ member remove "\$\{MEMBER_ID:\?/),
+        `  mv -T ${dir.path}/member ${dir.path}/member.old &&`,
         expect.stringContaining(`snapshot restore ${dir.path}/member/snap/db --skip-hash-check`),
       ]),
     });
@@ -133,9 +133,9 @@ describe('a member of etcd', () => {
     cpSync(join(FIXTURES, 'end-lost'), dir.path, { recursive: true });
     for (const name of ['member.old', 'member.old2', 'new']) mkdirSync(join(dir.path, name));
     const { advice } = await verdictOn(dir.path);
-    expect(advice).toContain(`  mv ${dir.path}/member ${dir.path}/member.old3`);
+    expect(advice).toContain(`  mv -T ${dir.path}/member ${dir.path}/member.old3 &&`);
     expect(advice).toContain(
-      `  mv ${dir.path}/member ${dir.path}/member.old3 && mv ${dir.path}/new2/member ${dir.path}/`,
+      `  mv -T ${dir.path}/member ${dir.path}/member.old3 && mv ${dir.path}/new2/member ${dir.path}/ && rmdir ${dir.path}/new2 &&`,
     );
   });
 
@@ -145,21 +145,21 @@ describe('a member of etcd', () => {
     const { ok, failure, advice } = await verdictOn(dir.path);
     expect(ok).toBe(false);
     expect(failure).toContain(`etcd would start empty: it looks for wal and snap in ${dir.path}/member`);
-    const move = `  mkdir -m 700 ${dir.path}/member && mv ${dir.path}/wal ${dir.path}/snap ${dir.path}/member/`;
+    const move = `  mkdir -m 700 ${dir.path}/member && mv ${dir.path}/wal ${dir.path}/snap ${dir.path}/member/ &&`;
     expect(advice).toContain(move);
 
     // etcd was started on them.
     cpSync(join(FIXTURES, 'kubernetes/member'), join(dir.path, 'member'), { recursive: true });
     const started = await verdictOn(dir.path);
     expect(started.ok).toBe(true);
-    expect(started.advice).toContain(`  mv ${dir.path}/member ${dir.path}/member.old`);
+    expect(started.advice).toContain(`  mv -T ${dir.path}/member ${dir.path}/member.old &&`);
     expect(started.advice).toContain(move);
   });
 
   it('that was removed can only be added again', async () => {
     const { failure, advice } = await verdictOn(join(FIXTURES, 'member-4'));
     expect(failure).toContain('entry 65 removes it from its cluster');
-    expect(advice).toContain('  etcdctl member add n4 --peer-urls=http://127.0.0.1:18341');
+    expect(advice.join()).toContain(' member add n4 --peer-urls=http://127.0.0.1:18341');
     expect(advice.join()).not.toContain('member remove');
   });
 
@@ -184,10 +184,11 @@ describe('a member of etcd', () => {
   it('gets advice with all that its files know', async () => {
     const directory = join(FIXTURES, 'end-lost');
     const { advice } = await verdictOn(directory);
-    expect(advice).toContain('  etcdctl member remove bc1f94b7f713fbd3');
-    expect(advice).toContain('  etcdctl member add m1 --peer-urls=http://127.0.0.1:43011');
+    const etcdctl = '  etcdctl --endpoints=http://127.0.0.1:43030,http://127.0.0.1:43020';
+    expect(advice).toContain(`${etcdctl} member remove bc1f94b7f713fbd3`);
+    expect(advice).toContain(`${etcdctl} member add m1 --peer-urls=http://127.0.0.1:43011 &&`);
     expect(advice.join('\n')).toContain(
-      `etcdutl snapshot restore ${directory}/member/snap/db --skip-hash-check --data-dir ${directory}/new`,
+      `etcdutl snapshot restore ${directory}/member/snap/db --skip-hash-check --bump-revision 1000000000 --mark-compacted --data-dir ${directory}/new`,
     );
     expect(advice.join('\n')).toContain(
       '--initial-cluster m3=http://127.0.0.1:43031,m1=http://127.0.0.1:43011,m2=http://127.0.0.1:43021',
@@ -213,7 +214,7 @@ describe('a log of etcd without its state', () => {
 
   it('can have an entry that is longer than 16 MiB', async () => {
     await using dir = await make(17 * 1024 * 1024);
-    expect(await verdictOn(dir.path)).toMatchObject({ ok: true, failure: undefined });
+    expect(await verdictOn(dir.path)).toMatchObject({ ok: true });
   });
 
   it('lacks a file in the middle', async () => {
@@ -273,7 +274,7 @@ describe('a backup of etcd', () => {
     expect(state?.report.ok).toBe(problems.length === 0);
     for (const text of problems) expect(state?.report.problems.join()).toContain(text);
     if (problems.length > 0) return;
-    expect(state?.advice).toEqual([]);
+    expect(state?.advice.join()).toContain(`restore ${path} --bump-revision 1000000000 --mark-compacted`);
     const facts = Object.fromEntries(state?.report.facts.map(({ name, value }) => [name, value]) ?? []);
     expect(facts).toEqual({
       revision: '36',
@@ -293,6 +294,6 @@ describe('a backup of etcd', () => {
     const path = await dir.write('backup.db', bytes.subarray(0, bytes.length - (bytes.length % 512)));
     const state = await checkStateFile(path, path);
     expect(state?.report.ok).toBe(true);
-    expect(state?.advice).toContain(`  etcdutl snapshot restore ${path} --skip-hash-check`);
+    expect(state?.advice.join()).toContain(`  etcdutl snapshot restore ${path} --skip-hash-check`);
   });
 });

@@ -86,13 +86,14 @@ it('the space is that of the log and of each part of the state beside it', async
 
 it('a backup shows its space, and what frees it', async () => {
   const space = await measureStateFile(join(FIXTURES, 'etcd/backup.db'));
+  const etcdctl = 'etcdctl --endpoints=http://127.0.0.1:43030';
   expect(space && renderSpaceReport({ ...space, file: 'backup.db' })).toBe(
     [
       'space of backup.db',
       '  current keys     1.4 KiB',
-      '  old revisions    2.6 KiB  etcdctl compact 36',
+      `  old revisions    2.6 KiB  ${etcdctl} snapshot save before-compact-36.db && ${etcdctl} compact --physical 36`,
       '  page overhead   20.0 KiB',
-      '  free pages      12.0 KiB  etcdctl defrag',
+      `  free pages      12.0 KiB  ${etcdctl} defrag --cluster`,
     ].join('\n'),
   );
   expect(await measureStateFile(join(FIXTURES, 'raft-boltdb/consul.db'))).toBeUndefined();

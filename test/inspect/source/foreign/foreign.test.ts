@@ -136,7 +136,7 @@ describe('a comparison of the logs of other systems', () => {
     // The state of one has entry 80, the log of the other ends with 61.
     const { best, damagedServers } = await compare('etcd/kubernetes', 'etcd/end-lost');
     expect(best).toMatchObject({ log: 'etcd/end-lost', isRestore: true });
-    expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost\/member\/snap\/db --skip-hash-check/);
+    expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost\/member\/snap\/db --skip-hash-check/m);
     expect(damagedServers).toEqual(['etcd/end-lost']);
   });
 });
@@ -199,8 +199,8 @@ it('the advice for a damaged member of etcd has its name, its id and its address
   let step = await reports.next();
   while (step.done !== true) step = await reports.next();
   expect(step.value.ok).toBe(false);
-  expect(step.value.advice).toContain('  etcdctl member remove da0ef6646afe14b8');
-  expect(step.value.advice).toContain('  etcdctl member add n1 --peer-urls=http://127.0.0.1:18311');
+  expect(step.value.advice.join()).toContain(' member remove da0ef6646afe14b8');
+  expect(step.value.advice.join()).toContain(' member add n1 --peer-urls=http://127.0.0.1:18311');
 });
 
 /** The names of the files of a log whose first ones etcd has deleted. */

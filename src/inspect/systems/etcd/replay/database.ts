@@ -1,8 +1,9 @@
 // Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it. The database is a bbolt file:
 // pages that hold named buckets. The bucket `key` contains the revisions of the users' keys.
 
-import { areBytesEqual, decodeUtf8 } from '../../../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { type BucketRoot, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
+import { findFreeListProblem } from '../../../../logfmt/containers/bbolt-free-list.ts';
 import { type BoltItem, type BoltMeta, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { padLikeMmap, readAhead } from '../../../../logfmt/read-ahead.ts';
@@ -11,7 +12,7 @@ import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
 import { createFact } from '../../log-format.ts';
-import { parseMemberAttributes } from '../describe-entry.ts';
+import { formatEtcdId, parseMemberAttributes } from '../describe-entry.ts';
 import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
 const SHA256_BYTES = 32;
@@ -28,26 +29,49 @@ const PAGE_PROBLEMS_MAX = 5;
 /** The buckets other than `key` whose values are protobuf messages. etcd decodes them at startup. */
 const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
 
-/** The result of checking `member/snap/db` or a backup, which is that database followed by its SHA-256. */
-export interface EtcdDatabaseReport extends StateReport {
-  /** Whether etcd can open the database. */
-  readonly isReadable: boolean;
+/** The value of etcdserverpb.AlarmType for CORRUPT. The only other alarm is NOSPACE. */
+const CORRUPT_ALARM = 2n;
+
+export interface Alarm {
+  readonly memberId: string;
+  readonly isCorrupt: boolean;
+}
+
+export function createAlarm(memberId: bigint, type: bigint): Alarm {
+  return { memberId: formatEtcdId(memberId), isCorrupt: type === CORRUPT_ALARM };
+}
+
+/** What a database records about its cluster. */
+interface ClusterState {
   /** The index of the last log entry applied to the database; 0 if it is not recorded. */
   readonly consistentIndex: number;
   readonly members: readonly ForeignMember[];
+  readonly alarms: readonly Alarm[];
+  /** Such as `3.5.0`; empty if it is not recorded. */
+  readonly clusterVersion: string;
 }
 
-interface DatabaseContents {
+/** The result of checking `member/snap/db` or a backup, which is that database followed by its SHA-256. */
+export interface EtcdDatabaseReport extends StateReport, ClusterState {
+  /** Whether all pages with data are intact. */
+  readonly isReadable: boolean;
+  readonly isKubernetes: boolean;
+}
+
+interface DatabaseContents extends ClusterState {
   readonly boltMeta: BoltMeta | undefined;
   readonly problems: readonly string[];
+  readonly freeListProblem: string | undefined;
   readonly revisions: RevisionCounter;
-  readonly consistentIndex: number;
-  readonly members: readonly ForeignMember[];
 }
 
-/** Runs the checks that etcd makes when it opens its database, and verifies the hash of a backup. */
-export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseReport> {
-  const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
+/**
+ * Runs the checks that etcd makes when it opens its database, and verifies the hash of a backup. A member's own file
+ * is not a backup: etcd ignores what follows its last page.
+ */
+export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadSteps<EtcdDatabaseReport> {
+  const trailingBytes = mayBeBackup ? fileBytes % SECTOR_BYTES : 0;
+  const isBackup = trailingBytes === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
   // Read as etcd does: it maps the file into memory, which pads a truncated last page with zeros.
   let contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
@@ -56,14 +80,14 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
     contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
     isBeingWritten = yield* wasModifiedDuringRead(contents);
   }
-  const { boltMeta, revisions, consistentIndex, members } = contents;
+  const { boltMeta, freeListProblem, revisions, consistentIndex, members, alarms, clusterVersion } = contents;
   const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
   const problems = [...problemsInPages];
+  if (freeListProblem !== undefined && !isBeingWritten) problems.push(freeListProblem);
   const expectedBytes = boltMeta === undefined ? 0 : boltMeta.pageCount * boltMeta.pageSize;
   // Try to read the last expected byte, because the file may have grown since its size was measured.
   if (expectedBytes > databaseBytes && (yield { position: expectedBytes - 1, length: 1 }).length === 0)
     problems.push(`${expectedBytes - databaseBytes} bytes are missing at its end`);
-  const trailingBytes = fileBytes % SECTOR_BYTES;
   if (trailingBytes !== 0 && !isBackup)
     problems.push('its last bytes are missing, among them a part of its SHA-256: "snapshot missing hash"');
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
@@ -85,8 +109,11 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
     ],
     problems,
     isReadable: problemsInPages.length === 0,
+    isKubernetes: revisions.hasKubernetesKeys,
     consistentIndex,
     members,
+    alarms,
+    clusterVersion,
   };
 }
 
@@ -111,11 +138,15 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   if (database === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
   const metaBucketValues = new Map<string, Uint8Array>();
   const members: ForeignMember[] = [];
+  const alarms: Alarm[] = [];
   for (const name of database?.buckets.keys() ?? []) {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
-      if (name === 'meta') metaBucketValues.set(decodeUtf8(key), value);
+      if (name === 'meta' || name === 'cluster') metaBucketValues.set(decodeUtf8(key), value);
       if (name === 'members') members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
+      // An alarm is stored in the key (etcdserverpb.AlarmMember: member = 1, type = 2).
+      const alarm = name === 'alarm' ? ProtoMessage.decode(key) : undefined;
+      if (alarm !== undefined) alarms.push(createAlarm(alarm.getUint64(1), alarm.getUint64(2)));
       const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
       return isValid ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });
@@ -126,7 +157,10 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   });
   yield* checkBucket('key', (item) => revisions.addRecord(item));
   const consistentIndex = decodeUint64BE(metaBucketValues.get('consistent_index'));
-  return { boltMeta: database?.meta, problems, revisions, consistentIndex, members };
+  const clusterVersion = decodeUtf8(metaBucketValues.get('clusterVersion') ?? EMPTY_BYTES);
+  const boltMeta = database?.meta;
+  const freeListProblem = boltMeta && (yield* findFreeListProblem(boltMeta, visitedPages.add(boltMeta.rootPageId)));
+  return { boltMeta, problems, freeListProblem, revisions, consistentIndex, members, alarms, clusterVersion };
 }
 
 /** Whether etcd has committed a transaction since the read began. If so, it may have overwritten pages meanwhile. */

@@ -1,5 +1,6 @@
 // Reads the `key` bucket of etcd's database, which has one record per uncompacted change, keyed by revision.
 
+import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 
@@ -11,11 +12,15 @@ const UNDERSCORE = 0x5f;
 /** The byte `t`, which is appended to the record key of a delete. */
 const TOMBSTONE_MARKER = 0x74;
 
+/** Matches the start of a record whose key is one of Kubernetes or OpenShift. */
+const KUBERNETES_RECORD_PATTERN = /^.{2,3}\/(registry|kubernetes\.io)\//s;
+
 /** Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. */
 export class RevisionCounter {
   /** The revision of the last change or compaction. */
   lastRevision: number;
   liveKeyCount = 0;
+  hasKubernetesKeys = false;
   readonly #compactedRevision: number;
 
   /** Takes the revisions of the last finished and the last scheduled compaction. */
@@ -31,6 +36,7 @@ export class RevisionCounter {
     this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeKeyVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
+    this.hasKubernetesKeys ||= KUBERNETES_RECORD_PATTERN.test(decodeUtf8(value.subarray(0, 20)));
     // Up to the compacted revision, each key has one record. After it, a key's `version` is 1 when it is created.
     const isDelete = isTombstone(key);
     if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;

@@ -1,0 +1,82 @@
+// The recovery procedures of the distributions of Kubernetes that manage etcd themselves: k3s, RKE2 and OpenShift.
+
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { type AdviceContext, chainCommands, quoteOrRequire, requireVariable } from './advice-context.ts';
+import type { MountedInstallation } from './installation.ts';
+
+/** Each procedure is a list of shell commands and comments. */
+export interface Procedures {
+  /** Adds the member again with an empty data directory, so that it copies the data from the others. */
+  readonly rejoin: readonly string[];
+  /** Bootstraps a new cluster from the member's database or, if `restoresBackup`, from a backup. */
+  readonly restore: readonly string[];
+  readonly restoresBackup: boolean;
+  /** Makes an intact member the only one of its cluster. */
+  readonly continueAlone: readonly string[];
+}
+
+export function buildRancherProcedures(context: AdviceContext, { kind, root }: MountedInstallation): Procedures {
+  const { database, self, dataDirectory, oldDirectory } = context;
+  const service = kind === 'k3s' ? 'k3s' : 'rke2-server';
+  const stop = runBelow(root, `systemctl stop ${service}`);
+  const start = runBelow(root, `systemctl start ${service}`);
+  const reset = runBelow(root, `${kind} server --cluster-reset`);
+  const databaseDirectory = `/var/lib/rancher/${kind}/server/db`;
+  const stopOthers = `# First stop ${service} on the other servers. Afterwards, move away their ${databaseDirectory} and start them.`;
+  const restoresBackup = database?.isReadable !== true;
+  const copy = `${databaseDirectory}/state-${database?.consistentIndex}.db`;
+  const backup = restoresBackup ? requireVariable('BACKUP', `a file in ${databaseDirectory}/snapshots`) : copy;
+  // These programs restore only a backup, which is a database followed by its SHA-256.
+  const file = `${dataDirectory}/member/snap/db`;
+  const appendHash = `(cat ${file} && openssl dgst -sha256 -binary ${file}) > ${quoteShellArg(root + copy)}`;
+  const directory = quoteShellArg(`${root}${databaseDirectory}/etcd`);
+  // The name of a member is that of its node and a random suffix.
+  const node = quoteOrRequire(self?.name?.replace(/-[0-9a-f]{8}$/, ''), 'NODE', 'the name of this node');
+  return {
+    rejoin: [
+      '# kubectl must reach another server. Deleting the node removes its etcd member and its labels.',
+      ...chainCommands([
+        stop,
+        `kubectl delete node ${node} --ignore-not-found`,
+        `mv -T ${directory} ${directory}-old-$(date +%s)`,
+      ]),
+      `# Set "server:" in /etc/rancher/${kind}/config.yaml to another server, or this one starts empty. Then: ${start}`,
+    ],
+    restore: [
+      stopOthers,
+      ...chainCommands([
+        stop,
+        ...(restoresBackup ? [] : [appendHash]),
+        `${reset} --cluster-reset-restore-path=${backup}`,
+        start,
+      ]),
+    ],
+    restoresBackup,
+    continueAlone: [
+      stopOthers,
+      ...chainCommands([stop, `cp -aT ${dataDirectory}/member ${oldDirectory}`, reset, start]),
+    ],
+  };
+}
+
+export function buildOpenShiftProcedures(context: AdviceContext, { root }: MountedInstallation): Procedures {
+  const backup = requireVariable('BACKUP', 'a directory that cluster-backup.sh wrote');
+  const saveFiles = `cp -aT ${context.dataDirectory}/member ${context.oldDirectory}`;
+  return {
+    rejoin: ['# Follow "Replacing an unhealthy etcd member" in the manual of OpenShift, whose operator manages them.'],
+    restore: [
+      '# "Restoring to a previous cluster state" in the manual of OpenShift has the steps before and after this one.',
+      runBelow(root, `/usr/local/bin/cluster-restore.sh ${backup}`),
+    ],
+    restoresBackup: true,
+    continueAlone: [
+      '# First stop etcd on the other hosts. The script exists since OpenShift 4.18.',
+      ...chainCommands([saveFiles, runBelow(root, '/usr/local/bin/quorum-restore.sh')]),
+    ],
+  };
+}
+
+/** Makes a command act on the machine that is mounted at `root`, and not on the one that has mounted it. */
+function runBelow(root: string, command: string): string {
+  return root === '' ? command : `chroot ${quoteShellArg(root)} ${command}`;
+}

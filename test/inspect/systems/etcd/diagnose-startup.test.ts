@@ -1,0 +1,119 @@
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
+import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
+import { field, message, WalWriter } from '../../../support/etcd-wal.ts';
+import { TempDir } from '../../temp-dir.ts';
+
+const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
+
+async function verify(directory: string): Promise<VerifyOutcome> {
+  const reports = createLogSource(await locateAnyLog(directory)).verify();
+  for (;;) {
+    const { done, value } = await reports.next();
+    if (done === true) return value;
+  }
+}
+
+/** Verifies a member that has only a log, with these commands and a snapshot record after the first. */
+async function verifyCommands(first: Uint8Array, ...others: readonly Uint8Array[]): Promise<VerifyOutcome> {
+  await using dir = await TempDir.make();
+  const writer = new WalWriter().begin().snapshot(0, 0).entry(1, 1, first).snapshot(1, 1);
+  for (const [i, command] of others.entries()) writer.entry(i + 2, 1, command);
+  await dir.write(WAL, writer.state(1, others.length + 1).file());
+  return await verify(dir.path);
+}
+
+const setVersion = (version: string) => field(1300, field(1, Buffer.from(version)));
+
+describe('without a snapshot file and a database', () => {
+  it('etcd 3.6 replays its log, and 3.7 fails', async () => {
+    expect((await verify(join(FIXTURES, 'no-snap-3.6'))).verdict).toMatch(/^etcd 3.6 would start and serve/);
+    expect((await verify(join(FIXTURES, 'no-snap-3.7'))).failure).toContain('failed to recover v3 backend');
+  });
+
+  it('an unknown version gets the rule of neither', async () => {
+    const { ok, verdict, notChecked } = await verifyCommands(setVersion('3.9.0'));
+    expect([ok, verdict]).toEqual([true, expect.not.stringContaining('would start')]);
+    expect(notChecked).toContain('which snapshot etcd loads (version 3.9 is not known)');
+  });
+});
+
+describe('a member with intact files', () => {
+  const alarm = (action: bigint, type: bigint) => field(10, message(action, 0x1234n, type));
+
+  it.each([
+    ['a NOSPACE alarm', [alarm(1n, 1n)], /refuse writes/],
+    ['a CORRUPT alarm', [alarm(1n, 2n)], /CORRUPT alarm for this member/],
+    ['an entry that cannot be decoded', [Uint8Array.of(0x22, 0x7f, 1)], /entry 2 cannot be decoded/],
+  ])('does not serve after %s', async (_, commands, failure) => {
+    expect((await verifyCommands(setVersion('3.5.0'), ...commands)).failure).toMatch(failure);
+  });
+
+  it('serves after its alarm was cleared', async () => {
+    expect((await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n), alarm(2n, 1n))).ok).toBe(true);
+  });
+
+  it('can continue alone despite a NOSPACE alarm, and saves a backup before it compacts', async () => {
+    const { advice, asOnlyMember } = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n));
+    expect(asOnlyMember?.appliedIndex).toBe(2n);
+    expect(advice.join('\n')).toMatch(/snapshot save \S+ &&\n.* compact /);
+  });
+
+  it('ignores bytes after its database, and an empty last log file', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'kubernetes'), dir.path, { recursive: true });
+    writeFileSync(join(dir.path, 'member/snap/db'), 'junk', { flag: 'a' });
+    writeFileSync(join(dir.path, 'member/wal/0000000000000001-000000000000003e.wal'), '');
+    expect((await verify(dir.path)).verdict).toBe('etcd 3.5 would start and serve, if a majority of its cluster runs.');
+  });
+
+  it('keeps what its database has applied beyond the commit index', async () => {
+    await using dir = await TempDir.make();
+    const writer = new WalWriter().begin().snapshot(0, 0);
+    for (let index = 1; index <= 61; index++) writer.put(index, 1);
+    await dir.write(WAL, writer.state(1, 60).file());
+    await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
+    expect((await verify(dir.path)).asOnlyMember?.appliedIndex).toBe(61n);
+  });
+});
+
+it('a page that is twice in the free list is damage', async () => {
+  const path = join(FIXTURES, 'freed-twice.db');
+  expect((await checkStateFile(path, path))?.report.problems.join()).toContain('already freed');
+});
+
+describe('the advice fits an installation below a mounted root', () => {
+  it.each([
+    [
+      'kubeadm',
+      'var/lib/etcd',
+      'etc/kubernetes/manifests/etcd.yaml',
+      [
+        'mv ROOT/etc/kubernetes/manifests/etcd.yaml ROOT/etc/kubernetes/etcd.yaml',
+        '--cacert=ROOT/etc/kubernetes/pki/etcd/ca.crt',
+      ],
+    ],
+    ['stopped kubeadm', 'var/lib/etcd', 'etc/kubernetes/pki/etcd/ca.crt', ['--initial-cluster-state=existing']],
+    ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', ['ROOT /usr/local/bin/cluster-restore.sh']],
+    [
+      'k3s',
+      'var/lib/rancher/k3s/server/db/etcd',
+      'other',
+      ['chroot ROOT k3s server --cluster-reset', 'delete node m1'],
+    ],
+    ['RKE2', 'var/lib/rancher/rke2/server/db/etcd', 'other', ['chroot ROOT systemctl stop rke2-server &&']],
+    ['a service', 'var/lib/etcd', 'other', ['# Stop etcd on this machine first.']],
+  ])('%s', async (_, dataDirectory, file, texts) => {
+    await using root = await TempDir.make();
+    cpSync(join(FIXTURES, 'end-lost'), join(root.path, dataDirectory), { recursive: true });
+    mkdirSync(dirname(join(root.path, file)), { recursive: true });
+    writeFileSync(join(root.path, file), '');
+    const { advice } = await verify(join(root.path, dataDirectory));
+    for (const text of texts) expect(advice.join('\n').replaceAll(root.path, 'ROOT')).toContain(text);
+  });
+});
