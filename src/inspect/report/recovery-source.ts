@@ -120,7 +120,7 @@ export async function chooseRecoverySource(
 
 function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: readonly Candidate[]): RecoverySource {
   const { name, location, survivor } = log;
-  const [{ format, path }] = location.segments;
+  const [{ format }] = location.segments;
   if (format === undefined) {
     // `raft recover plan` also compares the nodes' votes and snapshots, and reports what is lost.
     const names = all.map((each) => quoteShellArg(each.log.name)).join(' ');
@@ -128,7 +128,7 @@ function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: rea
   }
   if (format.quorumLossRecovery !== undefined) {
     const notes = [`Writes after entry ${commitIndex} are lost.`];
-    const command = log.outcome?.asOnlyMember?.commands.join('\n') ?? format.quorumLossRecovery.suggestCommand?.(path);
+    const command = log.outcome?.asOnlyMember?.commands.join('\n');
     return { log: name, command: command ?? '', notes };
   }
   const others = all.flatMap((each) => each.log.survivor ?? []);

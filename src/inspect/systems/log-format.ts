@@ -186,8 +186,6 @@ export interface MissingLogCase {
 export interface QuorumLossRecovery {
   /** What happens to entries that this server does not know to be committed: true discards them, false commits them. */
   readonly discardsUncommitted: boolean;
-  /** Returns the system's recovery command, given the first log file. Not defined if diagnoses have `asOnlyMember`. */
-  suggestCommand?(firstLogPath: string): string;
 }
 
 /** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
