@@ -14,7 +14,7 @@ import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readAuditLog } from '../../inspect/source/foreign/audit-log.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { KeyAudit } from '../../inspect/systems/etcd/kubernetes-audit.ts';
+import { KeyAudit } from '../../inspect/systems/etcd/kubernetes/key-audit.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 

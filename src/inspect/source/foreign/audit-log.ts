@@ -7,7 +7,7 @@ import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createReadError } from '../../../lib/fs-errors.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { readLineBatches } from '../../../lib/text/lines.ts';
-import { isAuditEvent, type KeyAudit } from '../../systems/etcd/kubernetes-audit.ts';
+import { isAuditEvent, type KeyAudit } from '../../systems/etcd/kubernetes/key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
 const LINE_BYTES_MAX = 128 * 2 ** 20;

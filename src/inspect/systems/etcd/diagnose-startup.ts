@@ -1,14 +1,14 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { CheckedLog, RestorableState, ServerFiles, StartupDiagnosis, StateReport } from '../log-format.ts';
 import { findFact, findUnusedName } from '../log-format.ts';
-import { buildProcedures } from './advice.ts';
 import {
   type AdviceContext,
   chainCommands,
   collectAdviceContext,
   formatEtcdctl,
   suggestCompaction,
-} from './advice-context.ts';
+} from './advice/context.ts';
+import { buildProcedures } from './advice/procedures.ts';
 import { formatTlsFlags } from './installation.ts';
 import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFiles } from './member-files.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';

@@ -5,7 +5,7 @@ import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import type { DatabaseDiskUsage } from '../log-format.ts';
-import { suggestCompaction } from './advice-context.ts';
+import { suggestCompaction } from './advice/context.ts';
 import { parseMemberAttributes } from './describe-entry.ts';
 import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
 import { type BinaryKey, toBinaryKey } from './request.ts';

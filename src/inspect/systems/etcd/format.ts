@@ -1,7 +1,7 @@
 // Tells the log inspector how to read etcd's write-ahead log and its database.
 
 import type { ForeignFormat, StateFormat } from '../log-format.ts';
-import { suggestFileRestore, suggestOtherBackup } from './advice.ts';
+import { suggestFileRestore, suggestOtherBackup } from './advice/procedures.ts';
 import { diagnoseEtcdStartup, findRestorableDatabase, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';

@@ -11,9 +11,9 @@ import {
 } from '../../foreign-replay.ts';
 import { findResourcePrefix, formatEtcdId } from '../describe-entry.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
+import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
+import type { KubernetesWrite } from '../kubernetes/key-audit.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
-import type { KubernetesWrite } from '../kubernetes-audit.ts';
-import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes-writer.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { EtcdClock, RequestOrigins } from '../request-id.ts';
 import { isKubernetesSecret } from '../secrets.ts';

@@ -2,7 +2,12 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
-import { decodeObjectMetadata, findWritingManager, nameProgram, type ObjectMetadata } from '../kubernetes-writer.ts';
+import {
+  decodeObjectMetadata,
+  findWritingManager,
+  nameProgram,
+  type ObjectMetadata,
+} from '../kubernetes/find-writer.ts';
 import { decodeEtcdRequest, decodeNonV3RequestId, HEADER_FIELD } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 

@@ -2,10 +2,10 @@
 // ("manager") owns which fields, not who wrote last: a deletion, a binding or the removal of a field leaves no entry.
 // So only the difference between the entries of two versions shows the writer.
 
-import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
-import { isRecord, tryParseJson } from '../../../lib/json.ts';
-import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
-import { OPEN_BRACE, PROTOBUF_PREFIX } from './kubernetes/decode-object.ts';
+import { decodeUtf8, startsWith } from '../../../../lib/bytes.ts';
+import { isRecord, tryParseJson } from '../../../../lib/json.ts';
+import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
+import { OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
 
 /** An entry of `managedFields`. All times in this file are Unix seconds, and 0 if they are missing. */
 export interface ManagerEntry {

@@ -1,10 +1,10 @@
 // Collects what the suggested commands need to know about an etcd member, and formats the parts that they share.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { ForeignMember } from '../foreign-entry.ts';
-import { type CheckedLog, findFact, findUnusedName, type ServerFiles } from '../log-format.ts';
-import { findInstallationOfFiles, type MountedInstallation } from './installation.ts';
-import type { EtcdDatabaseReport } from './replay/database.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import type { ForeignMember } from '../../foreign-entry.ts';
+import { type CheckedLog, findFact, findUnusedName, type ServerFiles } from '../../log-format.ts';
+import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
+import type { EtcdDatabaseReport } from '../replay/database.ts';
 
 /** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
 const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;

@@ -1,8 +1,8 @@
 // The recovery procedures of the distributions of Kubernetes that manage etcd themselves: k3s, RKE2 and OpenShift.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { type AdviceContext, chainCommands, quoteOrRequire, requireVariable } from './advice-context.ts';
-import type { MountedInstallation } from './installation.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import type { MountedInstallation } from '../installation.ts';
+import { type AdviceContext, chainCommands, quoteOrRequire, requireVariable } from './context.ts';
 
 /** Each procedure is a list of shell commands and comments. */
 export interface Procedures {

@@ -3,8 +3,8 @@
 // named only if a request shows that it made the change, and no request of another user could have made it.
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
-import { findOwnValue, isRecord } from '../../../lib/json.ts';
-import { type ManagerEntry, type ObjectMetadata, parseSeconds } from './kubernetes-writer.ts';
+import { findOwnValue, isRecord } from '../../../../lib/json.ts';
+import { type ManagerEntry, type ObjectMetadata, parseSeconds } from './find-writer.ts';
 
 /** A write by the API server. A version is null if the object did not exist, and undefined if it is unreadable. */
 export interface KubernetesWrite {

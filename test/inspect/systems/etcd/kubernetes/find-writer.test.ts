@@ -1,12 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
-import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import type { ForeignKeyChange } from '../../../../src/inspect/source/foreign/key-history.ts';
-import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import { type AuditEvent, KeyAudit } from '../../../../src/inspect/systems/etcd/kubernetes-audit.ts';
-import { decodeObjectMetadata, findWritingManager } from '../../../../src/inspect/systems/etcd/kubernetes-writer.ts';
-import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
-import { readAuditText, unpackAuditedLog } from '../../../support/audited-cluster.ts';
+import { readKeyHistory } from '../../../../../src/inspect/replay/blame.ts';
+import { createLogSource } from '../../../../../src/inspect/source/create-source.ts';
+import type { ForeignKeyChange } from '../../../../../src/inspect/source/foreign/key-history.ts';
+import { locateAnyLog } from '../../../../../src/inspect/source/locate-any.ts';
+import {
+  decodeObjectMetadata,
+  findWritingManager,
+} from '../../../../../src/inspect/systems/etcd/kubernetes/find-writer.ts';
+import { type AuditEvent, KeyAudit } from '../../../../../src/inspect/systems/etcd/kubernetes/key-audit.ts';
+import { encodeUtf8 } from '../../../../../src/lib/bytes.ts';
+import { readAuditText, unpackAuditedLog } from '../../../../support/audited-cluster.ts';
 
 const SETTINGS = '/registry/configmaps/shop0/settings';
 const COPY = '/registry/configmaps/shop0/copy';

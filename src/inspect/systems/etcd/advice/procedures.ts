@@ -1,13 +1,13 @@
 // Builds the commands that replace or restore a broken etcd member. They can be pasted: none deletes a file, and a
 // command that fails stops those that depend on it.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { ForeignMember } from '../foreign-entry.ts';
-import { findFact } from '../log-format.ts';
-import { type AdviceContext, chainCommands, formatEtcdctl, quoteOrRequire, requireVariable } from './advice-context.ts';
-import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './advice-distributions.ts';
-import { formatTlsFlags } from './installation.ts';
-import type { EtcdDatabaseReport } from './replay/database.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import type { ForeignMember } from '../../foreign-entry.ts';
+import { findFact } from '../../log-format.ts';
+import { formatTlsFlags } from '../installation.ts';
+import type { EtcdDatabaseReport } from '../replay/database.ts';
+import { type AdviceContext, chainCommands, formatEtcdctl, quoteOrRequire, requireVariable } from './context.ts';
+import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './distributions.ts';
 
 /** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
 const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
