@@ -142,6 +142,14 @@ const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => st
     downgrade.getUint64(1) === 1n ? `begin the downgrade to ${downgrade.getString(2)}` : 'end the downgrade',
 };
 
+/** The other requests: v2, put, delete, transaction, member attributes, and the downgrade test of etcd 3.6. */
+const OTHER_REQUEST_FIELDS = [2, 4, 5, 6, 1301, 9900];
+
+/** Whether any of etcd 3.4 to 3.7 can apply this type of etcdserverpb.InternalRaftRequest. */
+export function hasKnownRequestType(request: ProtoMessage): boolean {
+  return request.fieldNumbers.some((field) => field in DESCRIBERS_BY_FIELD || OTHER_REQUEST_FIELDS.includes(field));
+}
+
 function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   // A v2 request has an HTTP method in field 2 and a path in field 3.
   if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/')) return summarizeV2Request(message);

@@ -14,7 +14,7 @@ import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFil
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
-  'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
+  'member/snap/db is missing or empty. etcd would rebuild it from its log, without what a restored backup had.';
 
 /** Only a warning, because a restore with etcd 3.4 also leaves the old members in the database. */
 const UNLISTED_MEMBER_WARNING =
@@ -59,14 +59,15 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   };
 }
 
-function describeStartup({ database, version, starts }: MemberFiles): Pick<StartupDiagnosis, 'verdict' | 'notChecked'> {
+function describeStartup(memberFiles: MemberFiles): Pick<StartupDiagnosis, 'verdict' | 'notChecked'> {
+  const { database, version, isVersionKnown } = memberFiles;
   const isAlone = database?.members.length === 1;
   const notChecked = [
     'its settings, certificates and file permissions',
     'the contents of keys and requests',
     ...(isAlone ? [] : ['whether the other members have removed it']),
   ];
-  if (starts.length === 1) {
+  if (isVersionKnown) {
     const condition = isAlone ? '' : ', if a majority of its cluster runs';
     return { verdict: `etcd ${version} would start and serve${condition}.`, notChecked };
   }
@@ -88,7 +89,7 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
   const database = await readMemberDatabase(files);
   return [
     'Do not start etcd: it would begin a new log, and could lose its next writes.',
-    'With --initial-cluster-state=new in a running cluster, it would end: "has already been bootstrapped".',
+    'With --initial-cluster-state=new in a running cluster, it would exit: "has already been bootstrapped".',
     ...suggestMemberReplacement(await collectAdviceContext(undefined, files, database)),
   ];
 }
@@ -155,7 +156,7 @@ async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | 
     notes: [
       'To move them, with etcd stopped:',
       ...suggestMoveIntoMember(quotedPath, await files.list('..')),
-      'If this is only a copy of `member`, it is whole.',
+      'If this is only a copy of `member`, it is intact.',
     ],
     remedy: 'none',
   };

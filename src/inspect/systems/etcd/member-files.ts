@@ -6,7 +6,7 @@ import type { ServerFiles } from '../log-format.ts';
 import { type Alarm, checkEtcdDatabase, createAlarm, type EtcdDatabaseReport } from './replay/database.ts';
 import { ALARM_ACTIVATE } from './replay/replay.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
-import { findLastEntryIndex, StartupWalReader, type StopPoint } from './startup-reader.ts';
+import { findLastEntryIndex, StartupWalReader } from './startup-reader.ts';
 
 /** Paths in this file are relative to `member/wal`. */
 const SNAP_DIRECTORY = '../snap';
@@ -31,22 +31,15 @@ const SNAPSHOT_SOURCES = new Map([
 export interface MemberFiles {
   /** The database `member/snap/db`; undefined if it is missing or empty. */
   readonly database: EtcdDatabaseReport | undefined;
-  /** Where etcd would stop reading the WAL. */
-  readonly stopPoint: StopPoint | undefined;
+  readonly wal: StartupWalReader;
   /** The two WAL files on either side of a gap in the sequence numbers. */
   readonly sequenceGap: readonly [string, string] | undefined;
   /** The version of the cluster, such as `3.5`; undefined if the files do not show it. */
   readonly version: string | undefined;
-  /** How etcd would start. If its version is not known, there is one for each rule that known versions have. */
+  readonly isVersionKnown: boolean;
+  /** How etcd would start. An unknown version has one for each way in which known versions choose a snapshot. */
   readonly starts: readonly StartFromSnapshot[];
-  /** Whether the WAL has a metadata record, which identifies the member. */
-  readonly hasMetadata: boolean;
   readonly alarms: readonly Alarm[];
-  readonly commitIndex: number;
-  /** The index of the entry that removes this member; 0 if there is none. */
-  readonly selfRemovalIndex: number;
-  /** The index of the last entry whose command cannot be decoded; 0 if there is none. */
-  readonly undecodableIndex: number;
 }
 
 export interface StartFromSnapshot {
@@ -84,16 +77,9 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
         firstWalName === undefined ? undefined : findLastEntryIndex(wal.entryRuns, snapshotIndex, firstWalName),
     };
   });
-  const { stopPoint, hasMetadata, commitIndex, selfRemovalIndex, undecodableIndex } = wal;
-  const walFindings = { stopPoint, hasMetadata, commitIndex, selfRemovalIndex, undecodableIndex };
-  return {
-    database,
-    version,
-    starts,
-    alarms: listAlarms(database, wal),
-    sequenceGap: findSequenceGap(walNames),
-    ...walFindings,
-  };
+  const sequenceGap = findSequenceGap(walNames);
+  const alarms = listAlarms(database, wal);
+  return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms };
 }
 
 /** Returns the alarms that are active once etcd has applied the rest of its log to its database. */

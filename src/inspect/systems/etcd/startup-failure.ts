@@ -20,7 +20,8 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
 
 /** Makes the checks in etcd's own order. */
 function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: CheckedLog): StartupFailure | undefined {
-  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } = memberFiles;
+  const { database, wal, sequenceGap, snapshotIndex, lastIndex } = memberFiles;
+  const { stopPoint, commitIndex, selfRemovalIndex } = wal;
   const appliedIndex = database?.consistentIndex ?? 0;
   if (database?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
   if (sequenceGap !== undefined)
@@ -35,8 +36,7 @@ function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: Chec
       `its log lacks entries after ${snapshotIndex}`,
       memberFiles.hasWalAfterSnapshot ? 'wal: slice bounds out of range' : 'wal: file not found',
     );
-  if (!memberFiles.hasMetadata)
-    return createWontStartFailure('its log has no valid beginning', 'cannot use none as id');
+  if (!wal.hasMetadata) return createWontStartFailure('its log has no valid beginning', 'cannot use none as id');
   if (snapshotIndex > appliedIndex && !memberFiles.hasDatabaseFromLeader) {
     const error = 'failed to recover v3 backend from snapshot';
     if (database === undefined)
@@ -62,12 +62,8 @@ function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: Chec
       ),
       remedy: 'add again',
     };
-  if (memberFiles.undecodableIndex > snapshotIndex)
-    return createWontStartFailure(
-      `entry ${memberFiles.undecodableIndex} cannot be decoded`,
-      'unmarshal should never fail',
-    );
   return (
+    findFatalEntry(memberFiles) ??
     findLostEnd(memberFiles, lastIndex) ??
     findSilentTruncation(memberFiles, lastIndex, log) ??
     findAlarm(memberFiles, log) ??
@@ -75,7 +71,21 @@ function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: Chec
   );
 }
 
-function findLostEnd({ database, commitIndex }: MemberFiles, lastIndex: number): StartupFailure | undefined {
+/** etcd decodes every entry after its snapshot, but applies only those that its database lacks. */
+function findFatalEntry(memberFiles: MemberFiles & StartFromSnapshot): StartupFailure | undefined {
+  const { database, wal, snapshotIndex, version, isVersionKnown } = memberFiles;
+  if (wal.undecodableIndex > snapshotIndex)
+    return createWontStartFailure(`entry ${wal.undecodableIndex} cannot be decoded`, 'unmarshal should never fail');
+  if (!isVersionKnown || wal.unknownRequestIndex <= Math.max(snapshotIndex, database?.consistentIndex ?? 0))
+    return undefined;
+  const reason = `entry ${wal.unknownRequestIndex} has a type of request that etcd ${version} does not know`;
+  return {
+    ...createWontStartFailure(reason, 'not implemented'),
+    notes: ['If a newer version of etcd wrote this entry, start that version instead.'],
+  };
+}
+
+function findLostEnd({ database, wal }: MemberFiles, lastIndex: number): StartupFailure | undefined {
   const appliedIndex = database?.consistentIndex ?? 0;
   if (appliedIndex > lastIndex)
     return {
@@ -84,13 +94,13 @@ function findLostEnd({ database, commitIndex }: MemberFiles, lastIndex: number):
         ...(database?.members.length === 1
           ? []
           : [
-              `While its leader runs on, it would end: "tocommit(${appliedIndex}) is out of range [lastIndex(${lastIndex})]".`,
+              `While its leader keeps running, it would exit: "tocommit(${appliedIndex}) is out of range [lastIndex(${lastIndex})]".`,
               'After a restart of all members, it would start and catch up.',
             ]),
         `Alone, it would start, but lose the next ${appliedIndex - lastIndex} writes.`,
       ],
     };
-  if (commitIndex > 0 || appliedIndex === 0) return undefined;
+  if (wal.commitIndex > 0 || appliedIndex === 0) return undefined;
   return { text: 'Do not start etcd: its log has lost its term, its vote and its commit index.' };
 }
 
@@ -121,11 +131,11 @@ function createWontStartFailure(reason: string, etcdError: string): StartupFailu
 
 /** Detects damage that etcd would truncate as a torn tail: a zeroed sector, or a record that overruns the file. */
 function findSilentTruncation(
-  { stopPoint, database }: MemberFiles,
+  { wal, database }: MemberFiles,
   lastIndex: number,
   { ok: isLogIntact, last: lastReadableEntry, committedThrough: commitIndex }: CheckedLog,
 ): StartupFailure | undefined {
-  if (isLogIntact || stopPoint?.hasTrailingData !== true) return undefined;
+  if (isLogIntact || wal.stopPoint?.hasTrailingData !== true) return undefined;
   // A sole member commits only what is already on its disk, so a commit index beyond the damage proves a loss. In a
   // larger cluster it proves nothing: an entry and the commit index that covers it can be in the same torn write.
   const isLossCertain = database?.members.length === 1 && commitIndex > lastIndex;
@@ -146,14 +156,20 @@ function findSilentTruncation(
 function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: CheckedLog): StartupFailure | undefined {
   if (database?.ok === false)
     return {
-      text: 'Do not start etcd: its state is damaged, so it can crash or overwrite values.',
+      // bbolt does not look for a duplicate when it loads its free list. Other damage can crash etcd at once.
+      text: database.problems.every((problem) => problem.endsWith('twice: "already freed"'))
+        ? 'etcd would start, but do not start it: later writes can use the same page twice, and crash it or destroy keys.'
+        : 'Do not start etcd: its state is damaged, so it can crash or overwrite values.',
       notes: [
         'Its keys are still readable. If etcdutl fails or hangs on this database, give it the last backup instead.',
       ],
     };
   if (isLogIntact) return undefined;
   return {
-    text: 'etcd would start: it does not need what is damaged. But something has changed its log, so check the disk.',
+    text: 'etcd would start: it does not need what is damaged.',
+    notes: [
+      'It can fail later if it must start from an older snapshot. Something changed its files, so check the disk.',
+    ],
     remedy: 'none',
   };
 }

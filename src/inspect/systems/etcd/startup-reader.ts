@@ -5,7 +5,7 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
-import { CONF_CHANGE_REMOVE_MEMBER, ENTRY_CONF_CHANGE } from './describe-entry.ts';
+import { CONF_CHANGE_REMOVE_MEMBER, ENTRY_CONF_CHANGE, ENTRY_NORMAL, hasKnownRequestType } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
 import { LENGTH_FIELD_BYTES } from './wal-record.ts';
 
@@ -54,7 +54,9 @@ export class StartupWalReader {
   selfRemovalIndex = 0;
   /** The index of the last entry whose command cannot be decoded; 0 if there is none. */
   undecodableIndex = 0;
-  /** The version that the last such request gave the cluster; empty if there is none. */
+  /** The index of the last request whose type no known version of etcd has; 0 if there is none. */
+  unknownRequestIndex = 0;
+  /** The last cluster version that an entry sets; empty if none does. */
   clusterVersion = '';
   #metadata = EMPTY_BYTES;
   #previousCrc = 0;
@@ -146,7 +148,10 @@ export class StartupWalReader {
     // An entry at or below `selfRemovalIndex` means that a new leader has overwritten the removal.
     if (index <= this.selfRemovalIndex) this.selfRemovalIndex = 0;
     if (index <= this.undecodableIndex) this.undecodableIndex = 0;
+    if (index <= this.unknownRequestIndex) this.unknownRequestIndex = 0;
     const command = ProtoMessage.decode(content);
+    if (type === ENTRY_NORMAL && content.length > 0 && command !== undefined && !hasKnownRequestType(command))
+      this.unknownRequestIndex = index;
     if (command?.has(ALARM_FIELD)) this.alarmRequests.set(index, command.getBytes(ALARM_FIELD).slice());
     else this.alarmRequests.delete(index);
     if (command === undefined) this.undecodableIndex = index;

@@ -37,7 +37,7 @@ describe('without a snapshot file and a database', () => {
   });
 
   it('an unknown version gets the rule of neither', async () => {
-    const { ok, verdict, notChecked } = await verifyCommands(setVersion('3.9.0'));
+    const { ok, verdict, notChecked } = await verifyCommands(setVersion('3.9.0'), field(999, message(1n)));
     expect([ok, verdict]).toEqual([true, expect.not.stringContaining('would start')]);
     expect(notChecked).toContain('which snapshot etcd loads (version 3.9 is not known)');
   });
@@ -50,6 +50,7 @@ describe('a member with intact files', () => {
     ['a NOSPACE alarm', [alarm(1n, 1n)], /refuse writes/],
     ['a CORRUPT alarm', [alarm(1n, 2n)], /CORRUPT alarm for this member/],
     ['an entry that cannot be decoded', [Uint8Array.of(0x22, 0x7f, 1)], /entry 2 cannot be decoded/],
+    ['a request of an unknown type', [field(999, message(1n))], /entry 2 has a type of request that etcd 3.5 does not/],
   ])('does not serve after %s', async (_, commands, failure) => {
     expect((await verifyCommands(setVersion('3.5.0'), ...commands)).failure).toMatch(failure);
   });
@@ -85,6 +86,17 @@ describe('a member with intact files', () => {
 it('a page that is twice in the free list is damage', async () => {
   const path = join(FIXTURES, 'freed-twice.db');
   expect((await checkStateFile(path, path))?.report.problems.join()).toContain('already freed');
+});
+
+it('etcd starts with a page twice in the free list, and fails later', async () => {
+  await using dir = await TempDir.make();
+  const database = readFileSync(join(FIXTURES, 'freed-twice.db'));
+  const writer = new WalWriter().begin().snapshot(0, 0);
+  for (let index = 1; index <= 200; index++) writer.put(index, 1);
+  await dir.write(WAL, writer.state(1, 200).file());
+  await dir.write('member/snap/db', database);
+  const { ok, failure } = await verify(dir.path);
+  expect([ok, failure]).toEqual([false, expect.stringMatching(/^etcd would start, .* later writes/)]);
 });
 
 describe('the advice fits an installation below a mounted root', () => {
