@@ -43,7 +43,9 @@ function maskStruct(struct: Uint8Array, structType: string): Uint8Array {
   let previous: Uint8Array = new Uint8Array();
   return replaceProtoFields(struct, (number, value) => {
     const field = fields.get(number);
-    if (field === undefined || field.name === 'managedFields') return value;
+    // Without a schema, as for a Route of OpenShift, a suspicious word anywhere masks the whole field.
+    if (field === undefined) return isCredential(value, decodeUtf8(value)) ? SECRET_MASK : value;
+    if (field.name === 'managedFields') return value;
     const { name, shape, type } = field;
     const preceding = previous;
     previous = value;

@@ -146,7 +146,7 @@ function describeChange(before: Uint8Array | null, after: Uint8Array | null, mas
   if (after === null) return 'DELETED';
   if (after === UNKNOWN_VALUE) return 'written again, unchanged';
   if (before === null || before === UNKNOWN_VALUE) {
-    const summary = summarizeKubernetesValue(mask(after)) ?? formatStoredValue(after);
+    const summary = summarizeKubernetesValue(mask(after)) ?? formatStoredValue(mask(after));
     return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
   const diffText = describeObjectDiff(before, after, mask);
