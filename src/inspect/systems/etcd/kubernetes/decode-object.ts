@@ -3,7 +3,7 @@
 
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { isObjectOrArray, isRecord, type JsonObject, tryParseJson } from '../../../../lib/json.ts';
-import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { type Field, getFields } from './field-table.ts';
 
 /** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
@@ -50,12 +50,13 @@ export function decodeStoredObject(value: Uint8Array, isWanted = (_name: string)
   return { object, unknownFields: decoder.unknownFields };
 }
 
-/** Returns the type and the encoded fields of a protobuf-encoded object, or undefined for any other value. */
+/** Returns the type and the encoded fields of a protobuf-encoded object, or else undefined. It runs for every entry. */
 export function decodeEnvelope(value: Uint8Array): { apiVersion: string; kind: string; body: Uint8Array } | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
-  const envelope = ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length));
-  const type = envelope?.getMessage(1);
-  return envelope && type && { apiVersion: type.getString(1), kind: type.getString(2), body: envelope.getBytes(2) };
+  const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
+  const type = envelope.readFieldNumber() === 1 ? ProtoMessage.decode(envelope.readBytes()) : undefined;
+  const body = envelope.readFieldNumber() === 2 ? envelope.readBytes() : EMPTY_BYTES;
+  return type && envelope.isValid ? { apiVersion: type.getString(1), kind: type.getString(2), body } : undefined;
 }
 
 /** Returns undefined if the text is not JSON or is nested too deeply. */

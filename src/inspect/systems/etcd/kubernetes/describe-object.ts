@@ -3,14 +3,13 @@
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { findOwnValue, isObjectOrArray, isRecord, type JsonObject } from '../../../../lib/json.ts';
 import { pluralize } from '../../../../lib/text/pluralize.ts';
-import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
   CBOR_PREFIX,
   decodeEnvelope,
   decodeKubernetesTimeMs,
   decodeStoredObject,
   OPEN_BRACE,
-  PROTOBUF_PREFIX,
   type StoredObject,
 } from './decode-object.ts';
 import { findItemNameField, formatJson, listDifferences } from './diff-objects.ts';
@@ -163,14 +162,10 @@ const SUMMARIZERS: Readonly<Record<string, (object: JsonObject) => readonly unkn
 
 /** Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other values. */
 export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined {
-  if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
-  // Read `kind` before decoding the whole object, because most values are neither a Lease nor an Event.
-  const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
-  const typeMeta = envelope.readFieldNumber() === 1 ? envelope.readMessage() : undefined;
-  // Skip `apiVersion` (field 1) to reach `kind`.
-  while (typeMeta !== undefined && typeMeta.readFieldNumber() === 1) typeMeta.skip();
-  const extractTime = findOwnValue(TIME_EXTRACTORS, typeMeta === undefined ? '' : decodeUtf8(typeMeta.readBytes()));
-  const object = extractTime && ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(2);
+  const envelope = decodeEnvelope(value);
+  const extractTime = envelope && findOwnValue(TIME_EXTRACTORS, envelope.kind);
+  if (envelope === undefined || extractTime === undefined) return undefined;
+  const object = ProtoMessage.decode(envelope.body);
   return object && extractTime(object);
 }
 

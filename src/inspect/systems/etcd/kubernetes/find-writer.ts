@@ -2,10 +2,10 @@
 // ("manager") owns which fields, not who wrote last: a deletion, a binding or the removal of a field leaves no entry.
 // So only the difference between the entries of two versions shows the writer.
 
-import { decodeUtf8, startsWith } from '../../../../lib/bytes.ts';
+import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../../../lib/json.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
-import { OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
+import { decodeEnvelope, OPEN_BRACE } from './decode-object.ts';
 
 /** An entry of `managedFields`. All times in this file are Unix seconds, and 0 if they are missing. */
 export interface ManagerEntry {
@@ -61,17 +61,13 @@ export function nameProgram(writer: ManagerEntry | undefined, object: ObjectMeta
   return (isByHolder && object?.node) || writer?.manager;
 }
 
-/** Returns undefined for an encrypted object and for other values. Decodes little, because it runs for every entry. */
+/** Returns undefined for encrypted objects and other values. `decodeStoredObject` is too slow to run for every entry. */
 export function decodeObjectMetadata(value: Uint8Array): ObjectMetadata | undefined {
-  if (!startsWith(value, PROTOBUF_PREFIX)) return value[0] === OPEN_BRACE ? parseJsonMetadata(value) : undefined;
-  const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
-  if (envelope.readFieldNumber() !== 1) return undefined;
-  // runtime.TypeMeta: apiVersion = 1, kind = 2.
-  const typeMeta = envelope.readMessage();
-  while (typeMeta.readFieldNumber() === 1) typeMeta.skip();
-  const kind = decodeUtf8(typeMeta.readBytes());
-  const object = envelope.readFieldNumber() === 2 ? envelope.readMessage() : undefined;
-  return object?.readFieldNumber() === 1 ? readProtobufMetadata(object, kind) : undefined;
+  if (value[0] === OPEN_BRACE) return parseJsonMetadata(value);
+  const envelope = decodeEnvelope(value);
+  if (envelope === undefined) return undefined;
+  const object = new FieldReader(envelope.body);
+  return object.readFieldNumber() === 1 ? readProtobufMetadata(object, envelope.kind) : undefined;
 }
 
 function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata {
