@@ -62,7 +62,7 @@ async function readEtcdFlags(
   { kind, manifest = '' }: Installation,
   machine: MachineFiles,
 ): Promise<Map<string, string>> {
-  if (kind === 'kubeadm') return parsePodFlags((await import('yaml')).parseDocument(machine.read(manifest)).toJS());
+  if (kind === 'kubeadm') return await parsePodFlags(machine.read(manifest)).catch(() => new Map());
   const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => machine.read(file)).join('\n') : '';
   const variables = [...text.matchAll(/^ETCD_(\w+)=["']?([^"'\n]+)/gm)];
   return new Map(variables.map(([, name = '', value = '']) => [name.toLowerCase().replaceAll('_', '-'), value]));
@@ -75,13 +75,15 @@ interface PodManifest {
   };
 }
 
-function parsePodFlags(pod: PodManifest | null): Map<string, string> {
+/** Rejects if the manifest has another shape, as after a wrong edit. */
+async function parsePodFlags(manifest: string): Promise<Map<string, string>> {
+  const pod: PodManifest | null = (await import('yaml')).parseDocument(manifest).toJS();
   const words = pod?.spec?.containers?.[0]?.command ?? [];
   const matches = words.map((word) => /^--([\w-]+)=(.*)$/.exec(String(word)) ?? []);
   const flags = new Map(matches.map(([, name = '', value = '']) => [name, value]));
   // After a restore, the volume often points to a new directory, while the path in the container stays.
   const hostPath = pod?.spec?.volumes?.find(({ name }) => name === 'etcd-data')?.hostPath?.path;
-  return hostPath === undefined ? flags : flags.set('data-dir', hostPath);
+  return typeof hostPath === 'string' ? flags.set('data-dir', hostPath) : flags;
 }
 
 function findCertificates({ tls }: Installation, flags: ReadonlyMap<string, string>, machine: MachineFiles) {

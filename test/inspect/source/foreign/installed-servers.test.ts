@@ -44,8 +44,13 @@ describe('the servers of a machine', () => {
     expect(servers).toEqual([{ program: 'etcd', kind: 'kubeadm', dataDirectory: '/var/lib/etcd-restored', client }]);
   });
 
-  it('include an etcd whose manifest is broken', async () => {
-    const files = { '/etc/kubernetes/manifests/etcd.yaml': 'spec: [', '/var/lib/etcd/member/x': '' };
+  it.each([
+    'spec: [',
+    'spec: *alias',
+    'spec: { containers: [{ command: etcd }] }',
+    'spec: { volumes: [{ name: etcd-data, hostPath: { path: } }] }',
+  ])('include an etcd whose manifest is broken: %s', async (manifest) => {
+    const files = { '/etc/kubernetes/manifests/etcd.yaml': manifest, '/var/lib/etcd/member/x': '' };
     expect(await findServers(files)).toMatchObject([{ kind: 'kubeadm', dataDirectory: '/var/lib/etcd' }]);
   });
 

@@ -93,7 +93,7 @@ export class KeyAudit {
     const deadline = Math.min(...returning.map(({ end }) => end));
     const candidates = requests.filter((request) => request.start <= deadline && canExplain(request, write, revision));
     const sender = candidates.find(
-      (each) => each.isSuccess && isShownBy(each, write, returning.includes(each)),
+      (each) => each.isSuccess && hasLeftTrace(each, write, returning.includes(each)),
     )?.sender;
     return candidates.every((each) => JSON.stringify(each.sender) === JSON.stringify(sender)) ? sender : undefined;
   }
@@ -115,7 +115,7 @@ function canExplain(request: AuditedRequest, write: KubernetesWrite, revision: s
 }
 
 /** Whether the write shows a trace of a request that can explain it. */
-function isShownBy(request: AuditedRequest, write: KubernetesWrite, hasReturnedRevision: boolean): boolean {
+function hasLeftTrace(request: AuditedRequest, write: KubernetesWrite, hasReturnedRevision: boolean): boolean {
   const { before, after, writer } = write;
   if (after === null) return request.isGone || (before?.deletedAt === 0 && request.uid === before.uid);
   if (writer !== undefined || findTerminationTime(write) !== 0) return request.isNamed;
@@ -126,9 +126,10 @@ function isShownBy(request: AuditedRequest, write: KubernetesWrite, hasReturnedR
 /** Matches the name of a field that a merge patch or a JSON patch removes. */
 const REMOVED_FIELD_PATTERN = /"([^"]+)":null|"op":"remove","path":"[^"]*\/([^"]+)"/g;
 
-/** Returns undefined if the request cannot have changed `key`. */
+/** Reduces an event to what `KeyAudit` compares with a write. Returns undefined if the request cannot have changed `key`. */
 function summarizeRequest(event: AuditEvent, key: string) {
-  const { verb, requestURI, objectRef = {}, responseStatus, responseObject } = event;
+  const { verb, requestURI, responseStatus, responseObject } = event;
+  const objectRef = event.objectRef ?? {};
   const code = responseStatus?.code ?? 0;
   // A request that failed with a server error, such as a timeout, may still have written.
   if (!/^(?:create|update|patch|delete)/.test(verb) || code < 200 || (code >= 300 && code < 500)) return undefined;
