@@ -5,6 +5,16 @@ export function quoteShellArg(text: string): string {
   return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+/** Returns a placeholder for an unknown value in a suggested command. The shell refuses the command until it is set. */
+export function requireVariable(name: string, meaning: string): string {
+  return `"\${${name}:?set it to ${meaning}}"`;
+}
+
+/** Returns `value` quoted for a shell or, if it is missing or empty, a variable that the user must set. */
+export function quoteOrRequire(value: string | undefined, name: string, meaning: string): string {
+  return value ? quoteShellArg(value) : requireVariable(name, meaning);
+}
+
 /** Returns ` --tls FILE` for a suggested command, or an empty string if there is no certificate. */
 export function formatTlsFlag(files: readonly string[] | undefined): string {
   return files === undefined ? '' : ` --tls ${quoteShellArg(files.join(','))}`;

@@ -1,8 +1,12 @@
 // How to start, stop, replace and renew an etcd member in each kind of installation. A command for a member's machine
 // follows a sentence on the same line: pasted as it is on a healthy member's machine, the line does nothing.
 
-import { basename } from 'node:path/posix';
-import { INSTALLATIONS, type InstallationKind } from '../../inspect/systems/etcd/installation.ts';
+import {
+  getParkedPath,
+  INSTALLATIONS,
+  type InstallationKind,
+  RANCHER_UNITS,
+} from '../../inspect/systems/etcd/installation.ts';
 
 /** Each step is a clause that completes "On the machine of NAME, ". */
 export interface InstallationAdvice {
@@ -33,7 +37,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
   if (kind === 'service') return SERVICE;
   const { dataDirectory = 'DIR', manifest = '' } = INSTALLATIONS.find((each) => each.kind === kind) ?? {};
   if (kind === 'k3s' || kind === 'rke2') {
-    const unit = kind === 'k3s' ? 'k3s' : 'rke2-server';
+    const unit = RANCHER_UNITS[kind];
     return {
       processName: kind === 'k3s' ? 'k3s-server' : 'etcd',
       dataDirectory,
@@ -46,11 +50,8 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
       raiseQuota: 'restart all servers with a larger --etcd-arg=quota-backend-bytes.',
     };
   }
-  // The kubelet runs a static pod while its manifest is in the directory, which it checks every 20 seconds.
-  const [moveOut, moveBack] = [
-    `mv ${manifest} /etc/kubernetes/`,
-    `mv /etc/kubernetes/${basename(manifest)} ${manifest}`,
-  ];
+  const moveOut = `mv ${manifest} ${getParkedPath(manifest)}`;
+  const moveBack = `mv ${getParkedPath(manifest)} ${manifest}`;
   const staticPod = { ...SERVICE, dataDirectory, stop: `stop the static pod: ${moveOut}` };
   if (kind === 'openshift')
     return {
@@ -65,6 +66,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
   const renewCommands = ['server', 'peer', 'healthcheck-client'].map((name) => `kubeadm certs renew etcd-${name}`);
   return {
     ...staticPod,
+    // The kubelet checks its manifests every 20 seconds.
     start: `restart the static pod: ${moveOut} && sleep 20 && ${moveBack}`,
     renewCertificates: `run: ${renewCommands.join(' && ')}`,
     join: `give the manifest the --initial-cluster that member add prints and --initial-cluster-state=existing, then run: ${moveBack}`,

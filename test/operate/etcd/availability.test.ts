@@ -345,7 +345,7 @@ describe('with m1 and m2 alone', () => {
   });
 
   it.each([
-    ['kubeadm', 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/ && '],
+    ['kubeadm', 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/etcd.yaml && '],
     ['k3s', 'systemctl restart k3s'],
     ['rke2', 'systemctl restart rke2-server'],
     ['openshift', 'oc describe co etcd'],

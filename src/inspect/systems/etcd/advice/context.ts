@@ -1,6 +1,6 @@
 // Collects what the suggested commands need to know about an etcd member, and formats the parts that they share.
 
-import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import { type CheckedLog, findFact, findUnusedName, type ServerFiles } from '../../log-format.ts';
 import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
@@ -52,16 +52,6 @@ export async function collectAdviceContext(
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
   };
-}
-
-/** Stands for a value that the files do not have. The shell refuses to run the command until the variable is set. */
-export function requireVariable(name: string, meaning: string): string {
-  return `"\${${name}:?set it to ${meaning}}"`;
-}
-
-/** Returns `value` quoted for a shell, or else a variable that the user must set. */
-export function quoteOrRequire(value: string | undefined, name: string, meaning: string): string {
-  return value === undefined || value === '' ? requireVariable(name, meaning) : quoteShellArg(value);
 }
 
 /** Joins commands, one per line, so that a command that fails stops the later ones. */

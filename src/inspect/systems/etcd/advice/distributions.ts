@@ -1,8 +1,8 @@
 // The recovery procedures of the distributions of Kubernetes that manage etcd themselves: k3s, RKE2 and OpenShift.
 
-import { quoteShellArg } from '../../../../lib/text/quote.ts';
-import type { MountedInstallation } from '../installation.ts';
-import { type AdviceContext, chainCommands, quoteOrRequire, requireVariable } from './context.ts';
+import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
+import { RANCHER_UNITS } from '../installation.ts';
+import { type AdviceContext, chainCommands } from './context.ts';
 
 /** Each procedure is a list of shell commands and comments. */
 export interface Procedures {
@@ -15,9 +15,9 @@ export interface Procedures {
   readonly continueAlone: readonly string[];
 }
 
-export function buildRancherProcedures(context: AdviceContext, { kind, root }: MountedInstallation): Procedures {
+export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rke2', root: string): Procedures {
   const { database, self, dataDirectory, oldDirectory } = context;
-  const service = kind === 'k3s' ? 'k3s' : 'rke2-server';
+  const service = RANCHER_UNITS[kind];
   const stop = runBelow(root, `systemctl stop ${service}`);
   const start = runBelow(root, `systemctl start ${service}`);
   const reset = runBelow(root, `${kind} server --cluster-reset`);
@@ -59,7 +59,7 @@ export function buildRancherProcedures(context: AdviceContext, { kind, root }: M
   };
 }
 
-export function buildOpenShiftProcedures(context: AdviceContext, { root }: MountedInstallation): Procedures {
+export function buildOpenShiftProcedures(context: AdviceContext, root: string): Procedures {
   const backup = requireVariable('BACKUP', 'a directory that cluster-backup.sh wrote');
   const saveFiles = `cp -aT ${context.dataDirectory}/member ${context.oldDirectory}`;
   return {

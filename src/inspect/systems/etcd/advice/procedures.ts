@@ -1,12 +1,12 @@
 // Builds the commands that replace or restore a broken etcd member. They can be pasted: none deletes a file, and a
 // command that fails stops those that depend on it.
 
-import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import { findFact } from '../../log-format.ts';
-import { formatTlsFlags } from '../installation.ts';
+import { formatTlsFlags, getParkedPath } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
-import { type AdviceContext, chainCommands, formatEtcdctl, quoteOrRequire, requireVariable } from './context.ts';
+import { type AdviceContext, chainCommands, formatEtcdctl } from './context.ts';
 import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './distributions.ts';
 
 /** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
@@ -17,8 +17,8 @@ const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, wi
 export function buildProcedures(context: AdviceContext): Procedures {
   const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
   if (installation?.kind === 'k3s' || installation?.kind === 'rke2')
-    return buildRancherProcedures(context, installation);
-  if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context, installation);
+    return buildRancherProcedures(context, installation.kind, installation.root);
+  if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context, installation.root);
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
   const { stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
   // A running etcd holds a lock on its database.
@@ -75,11 +75,10 @@ function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
   };
 }
 
-/** The kubelet runs a static pod as long as its manifest is in the directory `manifests`. */
 function controlStaticPod(manifestPath: string, { self, members }: AdviceContext): EtcdControl {
   const cluster = formatInitialCluster(self?.isRemoved ? [...members, self] : members);
   const manifest = quoteShellArg(manifestPath);
-  const parked = quoteShellArg(manifestPath.replace(/manifests\/(?=[^/]+$)/, ''));
+  const parked = quoteShellArg(getParkedPath(manifestPath));
   const start = `mv ${parked} ${manifest}`;
   const setFlag = (flag: string, value: string) => {
     const script = `/- --${flag}=/d; s|^\\( *- \\)--data-dir=.*|&\\n\\1--${flag}=${value.replaceAll(/[\\&|\n]/g, '\\$&')}|`;
