@@ -4,7 +4,7 @@
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
-import type { AuditUser } from '../../inspect/systems/etcd/kubernetes-audit.ts';
+import type { AuditUser } from '../../inspect/systems/etcd/kubernetes/key-audit.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { formatEntryTime } from './log-lines.ts';

@@ -7,7 +7,7 @@ import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { KeyStateItem, StateObject } from '../replay/key-state.ts';
 import type { Tallies } from '../report/tally.ts';
-import type { KubernetesWrite } from './etcd/kubernetes-audit.ts';
+import type { KubernetesWrite } from './etcd/kubernetes/key-audit.ts';
 import { type LogEntry, type NamespacedKey, qualifyKey, type ValueMask } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
