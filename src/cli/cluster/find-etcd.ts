@@ -99,7 +99,7 @@ export async function findInstalledEtcd(
     return words.length === 0 ? formatVerifyCommand(server) : `raft status ${words.join(' ')}`;
   };
   const canUse = ({ client }: InstalledServer) => client !== undefined;
-  const [etcd] = await requireInstalledServers({ isJson, failure, canUse, formatCommand });
+  const [etcd] = requireInstalledServers({ isJson, failure, canUse, formatCommand });
   if (etcd?.client === undefined) throw failure;
   note(`Found ${describeServer(etcd)}, with its data in ${etcd.dataDirectory}: ${formatCommand(etcd)}`);
   const { endpoints, ...certificates } = etcd.client;

@@ -60,7 +60,7 @@ The command is read-only and works while a node is writing: an unfinished write 
       '../../cli/installed-servers.ts'
     );
     const isJson = this.jsonEnabled();
-    const servers = await requireInstalledServers({ isJson, failure, formatCommand: formatVerifyCommand });
+    const servers = requireInstalledServers({ isJson, failure, formatCommand: formatVerifyCommand });
     for (const server of servers) this.note(`Found ${describeServer(server)}: ${formatVerifyCommand(server)}`);
     return servers.map(({ dataDirectory }) => dataDirectory);
   }

@@ -59,7 +59,8 @@ export async function unpackFile(path: string, name: string, commands: readonly 
   const head = toLatin1(await readBytes(path, 0, HEAD_BYTES).catch(() => EMPTY_BYTES));
   const unpackLayer = async (chunks: AsyncIterable<Uint8Array>, command: string) =>
     unpackFile(await copyToTempFile(chunks, name), name, [...commands, command]);
-  if (commands.length < LAYERS_MAX && ZIP_PATTERN.test(head)) return unpackLayer(unzip(path, name), 'unzip -p');
+  if (commands.length < LAYERS_MAX && ZIP_PATTERN.test(head))
+    return unpackLayer(unzip(path, name), commands.length === 0 ? 'unzip -p' : 'funzip');
   if (commands.length < LAYERS_MAX && GZIP_PATTERN.test(head) && !(await isHashicorpBackup(path, name)))
     return unpackLayer(gunzip(path, name), 'gzip -dc');
   const [, description, command] = UNREAD_FORMATS.find(([pattern]) => pattern.test(head)) ?? [];

@@ -27,7 +27,7 @@ describe('unpacking', () => {
     ['a plain backup', ETCD, ETCD, []],
     ['gzip', gzipSync(ETCD), ETCD, ['gzip -dc']],
     ['zip', ZIP, ETCD, ['unzip -p']],
-    ['a gzipped zip', gzipSync(ZIP), ETCD, ['gzip -dc', 'unzip -p']],
+    ['a gzipped zip', gzipSync(ZIP), ETCD, ['gzip -dc', 'funzip']],
     ['a backup of Nomad', NOMAD, NOMAD, []],
     ['a backup of Nomad that was compressed again', gzipSync(NOMAD), NOMAD, ['gzip -dc']],
   ])('gives what a restore needs from %s', async (_, packed, content, commands) => {

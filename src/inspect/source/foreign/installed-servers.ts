@@ -2,8 +2,14 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isMap, isSeq, parseDocument } from 'yaml';
 import { isPermissionError } from '../../../lib/fs-errors.ts';
-import { INSTALLATIONS, type Installation, type InstallationKind } from '../../systems/etcd/installation.ts';
+import {
+  getParkedPath,
+  INSTALLATIONS,
+  type Installation,
+  type InstallationKind,
+} from '../../systems/etcd/installation.ts';
 
 export interface InstalledServer {
   readonly program: 'etcd' | 'Consul' | 'Nomad' | 'Vault';
@@ -27,11 +33,11 @@ const HASHICORP_SERVERS = [
 const ENVIRONMENT_FILES = ['/etc/default/etcd', '/etc/etcd/etcd.conf', '/etc/etcd.env'];
 
 /** Looks below `root`. `wasDenied` is true if a file could not be read, so that servers may be missing. */
-export async function findInstalledServers(root = '/') {
+export function findInstalledServers(root = '/') {
   const machine = new MachineFiles(root);
   const servers: InstalledServer[] = [];
   for (const installation of INSTALLATIONS) {
-    const etcd = await findEtcd(installation, machine);
+    const etcd = findEtcd(installation, machine);
     if (etcd === undefined) continue;
     servers.push(etcd);
     break;
@@ -42,10 +48,13 @@ export async function findInstalledServers(root = '/') {
   return { servers, wasDenied: machine.wasDenied };
 }
 
-async function findEtcd(installation: Installation, machine: MachineFiles): Promise<InstalledServer | undefined> {
-  const { kind, manifest, tls } = installation;
-  if (manifest !== undefined && !machine.has(manifest)) return undefined;
-  const flags = await readEtcdFlags(installation, machine);
+function findEtcd(installation: Installation, machine: MachineFiles): InstalledServer | undefined {
+  const { kind, tls } = installation;
+  const manifest = [installation.manifest, installation.manifest && getParkedPath(installation.manifest)].find(
+    (path) => path !== undefined && machine.has(path),
+  );
+  if (installation.manifest !== undefined && manifest === undefined) return undefined;
+  const flags = kind === 'kubeadm' ? parsePodFlags(machine.read(manifest ?? '')) : readServiceFlags(kind, machine);
   const dataDirectory = flags.get('data-dir') ?? installation.dataDirectory;
   if (!machine.has(join(dataDirectory, 'member'))) return undefined;
   const urls = (flags.get('listen-client-urls') ?? `${tls ? 'https' : 'http'}://127.0.0.1:2379`).split(',');
@@ -57,32 +66,24 @@ async function findEtcd(installation: Installation, machine: MachineFiles): Prom
   return { program: 'etcd', kind, dataDirectory: machine.resolve(dataDirectory), client };
 }
 
-/** Reads the flags of etcd from kubeadm's manifest, or from the variables of a service. */
-async function readEtcdFlags(
-  { kind, manifest = '' }: Installation,
-  machine: MachineFiles,
-): Promise<Map<string, string>> {
-  if (kind === 'kubeadm') return await parsePodFlags(machine.read(manifest)).catch(() => new Map());
+function readServiceFlags(kind: InstallationKind, machine: MachineFiles): Map<string, string> {
   const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => machine.read(file)).join('\n') : '';
   const variables = [...text.matchAll(/^ETCD_(\w+)=["']?([^"'\n]+)/gm)];
   return new Map(variables.map(([, name = '', value = '']) => [name.toLowerCase().replaceAll('_', '-'), value]));
 }
 
-interface PodManifest {
-  readonly spec?: {
-    readonly containers?: readonly { readonly command?: readonly unknown[] }[];
-    readonly volumes?: readonly { readonly name?: string; readonly hostPath?: { readonly path?: string } }[];
+/** The manifest may have any shape, as after a wrong edit. */
+function parsePodFlags(manifest: string): Map<string, string> {
+  const pod = parseDocument(manifest);
+  const getList = (...path: readonly (string | number)[]) => {
+    const node = pod.getIn(['spec', ...path]);
+    return isSeq(node) ? node.items : [];
   };
-}
-
-/** Rejects if the manifest has another shape, as after a wrong edit. */
-async function parsePodFlags(manifest: string): Promise<Map<string, string>> {
-  const pod: PodManifest | null = (await import('yaml')).parseDocument(manifest).toJS();
-  const words = pod?.spec?.containers?.[0]?.command ?? [];
-  const matches = words.map((word) => /^--([\w-]+)=(.*)$/.exec(String(word)) ?? []);
+  const matches = getList('containers', 0, 'command').map((word) => /^--([\w-]+)=(.*)$/.exec(String(word)) ?? []);
   const flags = new Map(matches.map(([, name = '', value = '']) => [name, value]));
   // After a restore, the volume often points to a new directory, while the path in the container stays.
-  const hostPath = pod?.spec?.volumes?.find(({ name }) => name === 'etcd-data')?.hostPath?.path;
+  const volumes = getList('volumes').filter(isMap);
+  const hostPath = volumes.find((volume) => volume.get('name') === 'etcd-data')?.getIn(['hostPath', 'path']);
   return typeof hostPath === 'string' ? flags.set('data-dir', hostPath) : flags;
 }
 

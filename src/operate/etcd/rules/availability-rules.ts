@@ -1,6 +1,7 @@
 // Health rules for etcd's availability: lost quorum, split brain, down or partitioned members, stale addresses.
 // `diagnosed` holds the members that an earlier rule has reported. A `silent` member accepts connections but hangs.
 
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import {
   describeMissingNodes,
   describeProbeFailure,
@@ -176,7 +177,7 @@ function suggestMemberRestarts(
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
       formatStep(names, advice.start),
-      `raft log verify ${advice.dataDirectory}   # there, if it exits again: finds damage in its data directory`,
+      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # there, if it exits again: finds damage in its data directory`,
     ]),
     ...suggestNetworkChecks(missing),
     ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name, advice) ?? []),
