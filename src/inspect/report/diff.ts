@@ -9,7 +9,7 @@ import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { Survivor } from '../systems/hashicorp/peers-recovery.ts';
+import type { Survivor } from '../systems/hashicorp/startup/peers-recovery.ts';
 import {
   type ComparedLog,
   computeStandings,

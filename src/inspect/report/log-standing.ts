@@ -2,7 +2,7 @@
 
 import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import type { Survivor } from '../systems/hashicorp/peers-recovery.ts';
+import type { Survivor } from '../systems/hashicorp/startup/peers-recovery.ts';
 
 /** Consecutive entries of one term, from index `from` to `to`, inclusive. */
 export interface TermRun {

@@ -14,7 +14,7 @@ import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
-import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/peers-recovery.ts';
+import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
 import { VAULT_DATABASE_FILE } from '../systems/hashicorp/vault/database.ts';
 import { findFact, type RestorableState } from '../systems/log-format.ts';
 import type { DiffLogSummary, DiffSummary, ServerLog } from './diff.ts';

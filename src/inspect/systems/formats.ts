@@ -1,6 +1,6 @@
 import { ETCD_DATABASE_FORMAT, ETCD_LOG_FORMAT } from './etcd/format.ts';
 import { RAFT_BOLTDB, RAFT_WAL } from './hashicorp/format.ts';
-import { MISSING_RAFT_DB_CASES } from './hashicorp/missing-log.ts';
+import { MISSING_RAFT_DB_CASES } from './hashicorp/startup/missing-log.ts';
 import { VAULT_STATE } from './hashicorp/vault/database.ts';
 import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts';
 

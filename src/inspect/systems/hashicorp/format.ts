@@ -4,12 +4,12 @@ import type { EntryWrites, KeyWrite, LogEntry, RequestedChange } from '../foreig
 import type { ForeignFormat } from '../log-format.ts';
 import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
-import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
 import { HashicorpReplay } from './program-replay.ts';
 import type { HashicorpEntry } from './raft-log.ts';
 import { listSavedStates } from './saved-states.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
 import { parseSnapshotIndex } from './snapshots.ts';
+import { diagnoseHashicorpStartup } from './startup/diagnose-startup.ts';
 import { VAULT_STATE } from './vault/database.ts';
 import { findWalOpenFailure } from './wal/catalog.ts';
 import { decodeRaftWalEntry } from './wal/entry.ts';

@@ -9,8 +9,8 @@ import { verifyForeignLog } from '../../../../src/inspect/source/foreign/source.
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
 import { tailLog } from '../../../../src/inspect/source/tail-log.ts';
-import { suggestServerReplacement } from '../../../../src/inspect/systems/hashicorp/advice.ts';
-import { diagnoseHashicorpStartup } from '../../../../src/inspect/systems/hashicorp/diagnose-startup.ts';
+import { suggestServerReplacement } from '../../../../src/inspect/systems/hashicorp/startup/advice.ts';
+import { diagnoseHashicorpStartup } from '../../../../src/inspect/systems/hashicorp/startup/diagnose-startup.ts';
 import { SegmentWriter, segmentFile } from '../../../support/raft-wal.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
 

@@ -17,10 +17,10 @@ import {
   type StateFormat,
   type StateReport,
 } from '../../log-format.ts';
-import { suggestServerReplacement } from '../advice.ts';
 import { formatServerList } from '../entry-decoder.ts';
 import { HashicorpReplay } from '../program-replay.ts';
 import type { StartupState } from '../snapshots.ts';
+import { suggestServerReplacement } from '../startup/advice.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';
 

@@ -1,10 +1,10 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { type ForeignFact, findFact, findUnusedName } from '../log-format.ts';
-import type { Program } from './command-summary.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { type ForeignFact, findFact, findUnusedName } from '../../log-format.ts';
+import type { Program } from '../command-summary.ts';
+import type { StartupState } from '../snapshots.ts';
 import { COMMANDS_BY_PROGRAM, requireVariable, suggestRestore } from './operator-commands.ts';
-import type { StartupState } from './snapshots.ts';
 
 const UNKNOWN_DATA_DIRECTORY = requireVariable('DATA_DIR', 'the directory that contains raft');
 const UNKNOWN_ID = requireVariable('NODE_ID', 'the node ID of that server');

@@ -1,4 +1,4 @@
-import type { Program } from './command-summary.ts';
+import type { Program } from '../command-summary.ts';
 
 /** The shell commands and paths that the operators of Consul, Nomad or Vault use for recovery. */
 interface OperatorCommands {

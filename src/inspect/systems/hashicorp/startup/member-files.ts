@@ -1,9 +1,11 @@
 // Checks whether a server with an intact log can join its cluster: its ID, its gossip keys and `peers.json`.
 
-import { decodeUtf8 } from '../../../lib/bytes.ts';
-import { tryParseJson } from '../../../lib/json.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { type CheckedLog, findFact, type ServerFiles } from '../log-format.ts';
+import { decodeUtf8 } from '../../../../lib/bytes.ts';
+import { tryParseJson } from '../../../../lib/json.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { type CheckedLog, findFact, type ServerFiles } from '../../log-format.ts';
+import type { Program } from '../command-summary.ts';
+import { formatServerList } from '../entry-decoder.ts';
 import {
   type Peer,
   type ServerDetails,
@@ -11,8 +13,6 @@ import {
   suggestPeersFile,
   suggestServerReplacement,
 } from './advice.ts';
-import type { Program } from './command-summary.ts';
-import { formatServerList } from './entry-decoder.ts';
 import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 
 const UUID_PATTERN = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

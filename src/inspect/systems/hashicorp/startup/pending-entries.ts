@@ -1,12 +1,12 @@
 // Checks the entries that a starting server applies: those after its snapshot or `vault.db`. `raft.db` has no
 // checksums, and the programs panic on a command that they cannot decode.
 
-import { decodeMsgpack } from '../../../logfmt/containers/msgpack.ts';
-import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import type { CheckedLog } from '../log-format.ts';
-import type { Program } from './command-summary.ts';
-import { decodeConfiguredServers } from './describe-entry.ts';
-import { formatServerList } from './entry-decoder.ts';
+import { decodeMsgpack } from '../../../../logfmt/containers/msgpack.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import type { CheckedLog } from '../../log-format.ts';
+import type { Program } from '../command-summary.ts';
+import { decodeConfiguredServers } from '../describe-entry.ts';
+import { formatServerList } from '../entry-decoder.ts';
 
 /** The highest message types of Consul 2.1 and Nomad 2.0. Newer versions and Enterprise editions have higher ones. */
 const KNOWN_TYPE_MAX = { Consul: 43, Nomad: 77 } as const;

@@ -1,7 +1,7 @@
-import type { MissingLogCase, ServerFiles } from '../log-format.ts';
+import type { MissingLogCase, ServerFiles } from '../../log-format.ts';
+import { checkSnapshots } from '../snapshots.ts';
 import { suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 import { findQuotedDataDirectory } from './diagnose-startup.ts';
-import { checkSnapshots } from './snapshots.ts';
 
 /** Consul and Nomad write `peers.info` into `raft` on their first start. Nomad keeps `raft` under `server`. */
 const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;

@@ -1,14 +1,14 @@
 // Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
 // replays the log: the newest snapshot, or `vault.db`.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../../log-format.ts';
+import type { Program } from '../command-summary.ts';
+import { checkSnapshots, type StartupState } from '../snapshots.ts';
+import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
 import { type Peer, type ServerDetails, suggestServerReplacement } from './advice.ts';
-import type { Program } from './command-summary.ts';
 import { checkMemberFiles, readNodeId } from './member-files.ts';
 import { checkPendingEntries } from './pending-entries.ts';
-import { checkSnapshots, type StartupState } from './snapshots.ts';
-import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
 export interface LogStoreDetails {

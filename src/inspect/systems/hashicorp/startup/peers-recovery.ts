@@ -1,12 +1,12 @@
 // Recovers a cluster of Consul, Nomad or Vault from one server. A server that finds `raft/peers.json` on startup
 // applies its entire log, saves the result, empties the log, and takes its members from that file.
 
-import { decodeUtf8 } from '../../../lib/bytes.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { Position } from '../../../logfmt/frame.ts';
-import { type ForeignFact, findFact, findUnusedName, type ServerFiles } from '../log-format.ts';
-import { checkSnapshots, listHashicorpSnapshots } from './snapshots.ts';
-import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
+import { decodeUtf8 } from '../../../../lib/bytes.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import type { Position } from '../../../../logfmt/frame.ts';
+import { type ForeignFact, findFact, findUnusedName, type ServerFiles } from '../../log-format.ts';
+import { checkSnapshots, listHashicorpSnapshots } from '../snapshots.ts';
+import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
 
 /** What the files beside a log show about its server. */
 export interface Survivor {
