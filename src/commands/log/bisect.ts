@@ -17,6 +17,7 @@ import {
 } from '../../inspect/replay/bisect.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
+import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends LogCommand {
@@ -65,9 +66,10 @@ With --machine FILE, state is that of the machine, and text replaces key and val
   }
 }
 
-function formatKeyChange({ key, before, after, words: description }: BisectChange): string {
+function formatKeyChange(change: BisectChange): string {
+  const { before, after, words: description } = change;
   return escapeLineIfTty(
-    `${JSON.stringify(key)}: ${description ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
+    `${JSON.stringify(qualifyKey(change))}: ${description ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
   );
 }
 

@@ -1,7 +1,7 @@
 import { toBytes } from '../../lib/bytes.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import type { SegmentFile } from '../source/locate.ts';
-import { type EntryContent, SECRET_MASK, type ValueMask } from '../systems/foreign-entry.ts';
+import { type EntryContent, hasKeyName, SECRET_MASK, type ValueMask } from '../systems/foreign-entry.ts';
 
 /**
  * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in foreign logs,
@@ -22,7 +22,7 @@ export class SecretMasker {
   detectSecrets(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>, key: string): boolean {
     const masked = format?.maskSecrets(entry) ?? entry;
     const joinValues = ({ foreign }: EntryContent) =>
-      foreign?.payload.changes.flatMap((change) => (change.key === key ? [change.value] : [])).join();
+      foreign?.payload.changes.flatMap((change) => (hasKeyName(change, key) ? [change.value] : [])).join();
     const hasSecrets = masked !== entry && joinValues(masked) !== joinValues(entry);
     this.hasShownSecret ||= hasSecrets && !this.isMaskingOn;
     return hasSecrets;

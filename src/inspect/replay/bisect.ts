@@ -7,7 +7,7 @@ import { Expression, type ExpressionContext } from '../entry/expression/expressi
 import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { LogLocation } from '../source/locate.ts';
-import { SECRET_MASK } from '../systems/foreign-entry.ts';
+import { type NamespacedKey, qualifyKey, SECRET_MASK } from '../systems/foreign-entry.ts';
 import { formatAssumption } from '../systems/foreign-replay.ts';
 import { valueToText } from './key-state.ts';
 import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
@@ -43,7 +43,7 @@ export interface BisectOptions extends ReplayReadOptions {
   readonly secrets?: SecretMasker | undefined;
 }
 
-export interface BisectChange extends ReplayedChange {
+export interface BisectChange extends ReplayedChange, NamespacedKey {
   /** A description of the change. Only for logs of etcd, Consul, Nomad and Vault. */
   readonly words?: string;
 }
@@ -82,7 +82,7 @@ export async function bisectLog(
 ): Promise<BisectResult> {
   const replay = await source.replay({ ...options, goal: 'changes', needsRestoredItems: true });
   // A separate copy, because the replay's own state can be a whole batch ahead of the entry under test.
-  const state = new Map(replay.startValues);
+  const { state, toStateKey } = createConditionState(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
   const evaluateAfter = ({ index, term, kind, op, key, value }: EntryVariables) =>
@@ -96,15 +96,15 @@ export async function bisectLog(
       const { segmentItem, frame, effect, restored: restoredItems } = entry;
       if (restoredItems !== undefined) {
         state.clear();
-        for (const { key, value } of restoredItems) state.set(key, valueToText(value));
+        for (const item of restoredItems) state.set(toStateKey(item), valueToText(item.value));
         wasTrue = evaluateWithoutEntry(frame.index - 1n);
         wasAlwaysTrue &&= wasTrue;
         heldBefore ||= wasTrue;
       }
-      for (const { key, after, isOutcomeUnknown } of effect.changes) {
-        if (after !== null) state.set(key, valueToText(after));
+      for (const change of effect.changes) {
+        if (change.after !== null) state.set(toStateKey(change), valueToText(change.after));
         // Keep a key if it is unknown whether the entry deleted it.
-        else if (isOutcomeUnknown !== true) state.delete(key);
+        else if (change.isOutcomeUnknown !== true) state.delete(toStateKey(change));
       }
       lastIndex = frame.index;
       const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
@@ -118,6 +118,22 @@ export async function bisectLog(
     }
   }
   return { type: 'none', lastIndex, wasAlwaysTrue, heldBefore, gaps: describeGaps(replay.gaps) };
+}
+
+/** Creates the map `state`. It holds Nomad's variables as NAMESPACE/PATH. A bare PATH finds one in any namespace. */
+function createConditionState(startValues: Iterable<readonly [string, string]> | undefined) {
+  const state = new Map(startValues);
+  const [has, get] = [state.has.bind(state), state.get.bind(state)];
+  const namespaces = new Set<string>();
+  const resolve = (key: string) =>
+    has(key) ? key : ([...namespaces].map((namespace) => qualifyKey({ key, namespace })).find(has) ?? key);
+  state.has = (key) => has(resolve(key));
+  state.get = (key) => get(resolve(key));
+  const toStateKey = (item: NamespacedKey) => {
+    if (item.namespace !== undefined) namespaces.add(item.namespace);
+    return qualifyKey(item);
+  };
+  return { state, toStateKey };
 }
 
 /** Like `bisectLog`, for the state of a defined machine. Errors: `usage`, and those of `startReplay` and `replayLog`. */
@@ -167,7 +183,8 @@ function toBisectChanges(
     const mask = (value: Uint8Array) => secrets?.maskParts(value, change.maskParts) ?? value;
     const formatValue = (value: Uint8Array | string | null) =>
       value === null ? null : valueToText(isMasked ? SECRET_MASK : typeof value === 'string' ? value : mask(value));
-    const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
+    const { key, namespace } = change;
+    const values = { key, namespace, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
     const { text: description, suffix: details } = change.describe(mask);
     const descriptionParts = [isMasked ? decodeUtf8(SECRET_MASK) : description, details, formatAssumption(change)];

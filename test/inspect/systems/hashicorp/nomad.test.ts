@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { dumpLog, inspectLog } from '../../../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../../../src/inspect/entry/selection.ts';
+import { bisectLog, compileBisectCondition } from '../../../../src/inspect/replay/bisect.ts';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import { readKeyState } from '../../../../src/inspect/replay/log-replay.ts';
 import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
@@ -167,4 +168,14 @@ it.each([
   ['backups/vault.snap', 'core/keyring', { entries: 1 }],
 ])('counts the rows of %s', async (file, group, tally) => {
   expect((await readStateFileKeys(join(FIXTURES, file), () => false))?.rows?.get(group)).toMatchObject(tally);
+});
+
+it.each([
+  ['"prod/app/db" in state', 'prod'],
+  ['"app/db" in state', 'default'],
+  ['size(state) == 2', 'prod'],
+])('bisect keeps namespaces apart in %s', async (condition, namespace) => {
+  await using log = await openLog('full');
+  const result = await bisectLog(createLogSource(log.location), await compileBisectCondition(condition));
+  expect(result).toMatchObject({ changes: [{ key: 'app/db', namespace }] });
 });
