@@ -12,8 +12,8 @@ import {
   throwIfForeignLog,
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
-import { formatCommandPreview } from '../../inspect/entry/preview.ts';
-import type { KeyStateItem, StateObject } from '../../inspect/replay/key-state.ts';
+import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
+import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
 import { type ReplayReadOptions, readKeyState } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
@@ -21,9 +21,7 @@ import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/systems/foreign-entry.ts';
-import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
@@ -69,41 +67,29 @@ command is read-only and works while a node is writing.`;
     const { prefix = '', value: requestedKey } = flags;
     const needsValue = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
     // A database or backup of another system, such as etcd, can be read without a replay.
-    const stateFileKeys =
-      flags.at === undefined ? await readStateFileKeys(await getReadablePath(args.log), needsValue) : undefined;
+    const path = await getReadablePath(args.log);
+    const fileState = flags.at === undefined ? await readStateFileKeys(path, needsValue, args.log) : undefined;
     const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
       readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue });
-    const {
-      index,
-      term,
-      items,
-      objects = [],
-      commitIndex,
-    } = stateFileKeys === undefined
-      ? await this.#replay(args.log, flags, replayKeys)
-      : { ...stateFileKeys, commitIndex: stateFileKeys.index };
-    const allItems = [...items];
+    const state = fileState
+      ? { ...fileState, commitIndex: fileState.index }
+      : await this.#replay(args.log, flags, replayKeys);
+    const { index, term, objects = [], commitIndex } = state;
+    const allItems = [...state.items];
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags);
     const masker = this.createMasker(flags);
     const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
     const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
     const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
-      formatStateHeading(
-        index,
-        term,
-        allItems.length,
-        prefix,
-        selectedItems.length,
-        objects.length > 0 ? 'variable' : 'key',
-      ),
+      formatStateHeading(state, allItems.length, prefix, selectedItems.length),
     );
     for (const item of selectedItems) {
       const value = masker.maskValue(item);
       await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
-    if (allItems.length + objects.length === 0 && stateFileKeys?.rows?.size)
+    if (allItems.length + objects.length === 0 && fileState?.rows?.size)
       this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(args.log)}`);
     this.warnIfSecretsShown(flags, masker);
   }
@@ -111,7 +97,7 @@ command is read-only and works while a node is writing.`;
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
     if (flags.prefix !== undefined || flags.value !== undefined)
       throw createUsageError('--prefix and --value are only for the key-value store.', ['Use --json and jq.']);
-    if ((await readStateFileKeys(await getReadablePath(log), () => false)) !== undefined)
+    if ((await readStateFileKeys(await getReadablePath(log), () => false, log)) !== undefined)
       throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
     const { index, term, content, commitIndex } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
@@ -170,16 +156,6 @@ function hasPrefix(item: NamespacedKey, prefix: string): boolean {
   return item.key.startsWith(prefix) || (prefix.includes('/') && qualifyKey(item).startsWith(prefix));
 }
 
-function renderObjects(objects: readonly StateObject[]): string {
-  const lines = objects.map(({ type, name, namespace, properties }) => {
-    const details = Object.entries(properties).flatMap(([field, value]) =>
-      typeof value === 'boolean' ? (value ? field : []) : `${field} ${value}`,
-    );
-    return `${type} ${formatPreview(qualifyKey({ key: name, namespace }))}  (${formatPreview(details.join(', '))})\n`;
-  });
-  return lines.length === 0 ? '' : `\n${lines.join('')}`;
-}
-
 function findItem(key: string, items: readonly KeyStateItem[]): KeyStateItem {
   const matches = items.filter((each) => hasKeyName(each, key));
   const item = matches.length === 1 ? matches[0] : matches.find((each) => qualifyKey(each) === key);
@@ -189,47 +165,4 @@ function findItem(key: string, items: readonly KeyStateItem[]): KeyStateItem {
     `Several namespaces have a variable "${key}". Choose one.`,
     matches.map((each) => `--value ${quoteShellArg(qualifyKey(each))}`),
   );
-}
-
-function toJsonItem({ key, namespace, index, revision, properties }: KeyStateItem, value: Uint8Array) {
-  const text = tryDecodeUtf8(value);
-  return {
-    key,
-    namespace,
-    value: text ?? null,
-    ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
-    ...(revision === undefined ? { index } : { revision }),
-    ...properties,
-  };
-}
-
-function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
-  const { words, describe, isSecret, index, revision, properties } = item;
-  const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
-  const metadataText = metadata.map((field) => field.join(' ')).join(', ');
-  const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
-  return `${formatPreview(qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
-}
-
-/** `matchCount` is the number of keys that start with `prefix`. */
-function formatStateHeading(
-  index: bigint,
-  term: bigint,
-  keyCount: number,
-  prefix: string,
-  matchCount: number,
-  noun: string,
-): string {
-  if (index === 0n) return 'Before the first entry there are no keys.';
-  const intro = `After index ${index} (term ${term})`;
-  if (keyCount === 0) return `${intro} there are no ${noun}s.`;
-  if (prefix !== '') {
-    const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'begins' : 'begin'}`;
-    return `${intro} ${matchText} with "${formatPreview(prefix)}"${matchCount === 0 ? '.' : ':'}`;
-  }
-  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, noun)}:`;
-}
-
-function formatPreview(text: string | Uint8Array): string {
-  return formatCommandPreview(toBytes(text), /* charactersMax */ 200);
 }

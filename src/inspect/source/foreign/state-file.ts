@@ -147,10 +147,11 @@ export async function detectStateFormat(path: string): Promise<StateFormat | und
   return STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
 }
 
-/** Reads the keys in a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
+/** Reads the keys in a database or backup that messages call `name`. Undefined for other files. Errors: `damaged`. */
 export async function readStateFileKeys(
   path: string,
   needsValue: (key: string) => boolean,
+  name = path,
 ): Promise<KeyState | undefined> {
   const load = await findStateLoader(path, needsValue);
   if (load === undefined) return undefined;
@@ -159,8 +160,8 @@ export async function readStateFileKeys(
     const { index, term, replay } = savedState;
     return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), rows: replay.snapshotRows };
   }
-  throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
-    suggestions: [`raft log verify ${quoteShellArg(path)}`],
+  throw new RaftError('damaged', `${name} is damaged, or it changes all the time.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}`],
   });
 }
 

@@ -1,0 +1,59 @@
+// Formats the output of `raft log state`.
+
+import { formatCommandPreview } from '../../inspect/entry/preview.ts';
+import type { KeyState, KeyStateItem, StateObject } from '../../inspect/replay/key-state.ts';
+import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+
+export function renderObjects(objects: readonly StateObject[]): string {
+  const lines = objects.map(({ type, name, namespace, properties }) => {
+    const details = Object.entries(properties).flatMap(([field, value]) =>
+      typeof value === 'boolean' ? (value ? field : []) : `${field} ${value}`,
+    );
+    return `${type} ${formatPreview(qualifyKey({ key: name, namespace }))}  (${formatPreview(details.join(', '))})\n`;
+  });
+  return lines.length === 0 ? '' : `\n${lines.join('')}`;
+}
+
+export function toJsonItem({ key, namespace, index, revision, properties }: KeyStateItem, value: Uint8Array) {
+  const text = tryDecodeUtf8(value);
+  return {
+    key,
+    namespace,
+    value: text ?? null,
+    ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
+    ...(revision === undefined ? { index } : { revision }),
+    ...properties,
+  };
+}
+
+export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
+  const { words, describe, isSecret, index, revision, properties } = item;
+  const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
+  const metadataText = metadata.map((field) => field.join(' ')).join(', ');
+  const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
+  return `${formatPreview(qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
+}
+
+export function formatStateHeading(
+  { index, term, objects = [] }: KeyState,
+  keyCount: number,
+  prefix: string,
+  matchCount: number,
+): string {
+  // Only Nomad has objects, and it calls its keys variables.
+  const noun = objects.length > 0 ? 'variable' : 'key';
+  if (index === 0n) return 'Before the first entry there are no keys.';
+  const intro = `After index ${index} (term ${term})`;
+  if (keyCount === 0) return `${intro} there are no ${noun}s.`;
+  if (prefix !== '') {
+    const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'begins' : 'begin'}`;
+    return `${intro} ${matchText} with "${formatPreview(prefix)}"${matchCount === 0 ? '.' : ':'}`;
+  }
+  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, noun)}:`;
+}
+
+function formatPreview(text: string | Uint8Array): string {
+  return formatCommandPreview(toBytes(text), /* charactersMax */ 200);
+}
