@@ -15,9 +15,8 @@ import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
 import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
-import { VAULT_DATABASE_FILE } from '../systems/hashicorp/vault/database.ts';
 import { findFact, type RestorableState } from '../systems/log-format.ts';
-import type { DiffLogSummary, DiffSummary, ServerLog } from './diff.ts';
+import type { DiffSummary, ServerLog } from './diff.ts';
 import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
 export interface RecoverySource {
@@ -179,18 +178,9 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   const facts = log.outcome?.states?.find(({ ok }) => ok)?.facts ?? [];
   const commitIndex = maxBigInt(BigInt(committedThrough), BigInt(findFact(facts, 'consistentIndex') ?? 0));
   const hasData = lastPosition !== undefined || commitIndex > 0n;
-  const canRunAlone =
-    log.outcome?.asOnlyMember !== undefined || log.outcome?.isDataUsable === true || lacksOnlyMembership(log, summary);
+  const canRunAlone = log.outcome?.asOnlyMember !== undefined || log.outcome?.isDataUsable === true;
   const isUsable = !isDamaged && hasData && (log.outcome?.ok !== false || canRunAlone);
   return { log, lastPosition, commitIndex, standing, isUsable };
-}
-
-/** Whether a server has all its data, but is not in its own configuration. `peers.json` corrects that. */
-function lacksOnlyMembership({ survivor }: ServerLog, { first }: DiffLogSummary): boolean {
-  // A Vault server records that it was removed, and then refuses to unseal.
-  if (!survivor?.id || survivor.state === undefined || survivor.siblingNames.includes(VAULT_DATABASE_FILE))
-    return false;
-  return survivor.peers.every(({ id }) => id !== survivor.id) && BigInt(first ?? 0) <= survivor.state.index + 1n;
 }
 
 /** If the recovery discards the entries beyond a server's commit index, the higher commit index wins. */

@@ -78,10 +78,12 @@ describe('the command that writes peers.json', () => {
   it('checks that the server is stopped, and keeps a copy, before it writes', async () => {
     const { best } = await compare([N1, N3]);
     const steps = best?.command.replaceAll(`${join(dir.path, N1)}/server/`, '').split('\n');
-    expect(steps?.slice(1, 4)).toEqual([
-      'flock --verbose -n raft/raft.db mkdir before-recovery &&',
+    expect(steps?.slice(1, 6)).toEqual([
+      `peers=${N1_PEERS} &&`,
+      '  flock --verbose -n 0 < raft/raft.db &&',
+      '  mkdir before-recovery &&',
       '  cp -a raft before-recovery/ &&',
-      `  echo ${N1_PEERS} > raft/peers.json &&`,
+      '  echo "$peers" > raft/peers.json &&',
     ]);
   });
 

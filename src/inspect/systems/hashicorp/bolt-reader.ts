@@ -47,6 +47,9 @@ export class BoltReader implements ForeignReader {
   /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
   #isGapAllowed = true;
   #isFreeListDamaged = false;
+  #lastUndecodableIndex: bigint | undefined;
+  /** Whether there is damage of which it is unknown which entries it affects. */
+  #hasUnlocatedDamage = false;
   #fileBytes = 0;
   /** How many more bytes may be read. This budget stops the walk if a damaged tree has a cycle. */
   #readBudgetBytes = 0;
@@ -59,8 +62,11 @@ export class BoltReader implements ForeignReader {
   }
 
   get facts(): readonly ForeignFact[] {
-    const freeListFacts = this.#isFreeListDamaged ? [{ name: 'freeList', value: 'damaged' }] : [];
-    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE), ...freeListFacts];
+    const facts = [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE)];
+    if (this.#isFreeListDamaged) facts.push({ name: 'freeList', value: 'damaged' });
+    if (this.#lastUndecodableIndex !== undefined && !this.#hasUnlocatedDamage)
+      facts.push({ name: 'lastDamagedEntry', value: String(this.#lastUndecodableIndex) });
+    return facts;
   }
 
   *read({ fileBytes }: ForeignFile): ReadSteps<void> {
@@ -174,6 +180,10 @@ export class BoltReader implements ForeignReader {
         const detail = `entry ${index ?? ''} cannot be decoded`;
         this.#visitor.onProblem({ kind: 'damaged-page', ...region, length: value.length, detail, fatal: true });
         this.#isGapAllowed = true;
+        // If the two indexes differ, the key may be the damaged one, and then the entry may be any.
+        const isKeyIntact = entry === undefined && index !== undefined && index > lastIndex;
+        if (isKeyIntact) this.#lastUndecodableIndex = index;
+        else this.#hasUnlocatedDamage = true;
         continue;
       }
       if (index === lastIndex) {
@@ -196,6 +206,7 @@ export class BoltReader implements ForeignReader {
     const offset = isCutOff ? this.#fileBytes : Math.min(pageId * pageSize, this.#fileBytes);
     if (this.#reportedDamageOffsets.has(offset)) return;
     this.#reportedDamageOffsets.add(offset);
+    this.#hasUnlocatedDamage = true;
     const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
     const detail = isCutOff
       ? `the file is cut short: its pages need ${pageCount * pageSize} bytes`

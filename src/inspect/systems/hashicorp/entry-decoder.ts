@@ -43,6 +43,12 @@ export class EntryDecoder {
   }
 }
 
-export function formatServerList(servers: readonly Pick<ConfiguredServer, 'id' | 'address'>[]): string {
+export type Peer = Pick<ConfiguredServer, 'id' | 'address'>;
+
+export function formatServerList(servers: readonly Peer[]): string {
   return servers.map(({ id, address }) => `${id} at ${address}`).join(', ');
+}
+
+export function parseServerList(text = ''): readonly Peer[] {
+  return [...text.matchAll(/(.+?) at ([^\s,]*)(?:, |$)/g)].map(([, id = '', address = '']) => ({ id, address }));
 }

@@ -20,6 +20,7 @@ export interface StartupState {
   readonly path: string | undefined;
   /** The index of the last entry applied to the state; undefined if there is no intact state. */
   readonly index: bigint | undefined;
+  readonly term?: bigint | undefined;
   /** When the snapshot was taken. `vault.db` records no time. */
   readonly timeMs?: number;
   /** Whether the server would exit at startup, because it finds a snapshot or database, but no intact one. */
@@ -65,7 +66,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
   let preventsStart = false;
-  for (const { name, path, index, timeMs } of await listHashicorpSnapshots(raftDirectory, files)) {
+  for (const { name, path, index, term, timeMs } of await listHashicorpSnapshots(raftDirectory, files)) {
     const meta = await files.read(`${path}/meta.json`, readSnapshotMeta);
     const problem = await findSnapshotProblem(path, files, meta);
     // A running server may just have deleted this old snapshot.
@@ -73,7 +74,15 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
     const facts = [{ name: 'index', value: String(index) }];
     reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
     if (problem === undefined)
-      return { reports, path: `raft/snapshots/${name}`, index, timeMs, preventsStart: false, servers: meta?.servers };
+      return {
+        reports,
+        path: `raft/snapshots/${name}`,
+        index,
+        term,
+        timeMs,
+        preventsStart: false,
+        servers: meta?.servers,
+      };
     preventsStart ||= meta !== undefined;
   }
   return { reports, path: undefined, index: undefined, preventsStart };

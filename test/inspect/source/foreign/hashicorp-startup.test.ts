@@ -100,6 +100,7 @@ describe('Nomad', () => {
     ['no node-id', (directory) => rmSync(join(directory, NODE_ID)), 'node-id is missing'],
     ['another ID', write(NODE_ID, ID.replace('6a', '7b')), 'outside its cluster'],
     ['an empty keyring', write('server/serf.keyring', ''), 'gossip keys'],
+    ['a keyring of objects', write('server/serf.keyring', '[{"toString":1}]'), 'gossip keys'],
     ['a short gossip key', write('server/serf.keyring', '["c2hvcnQ="]'), 'gossip keys'],
   ])('would not work with %s, and the pasted advice helps', async (_, change, reason) => {
     await using dir = await copyFixture('nomad-server', change);
@@ -107,6 +108,16 @@ describe('Nomad', () => {
     expect(outcome).toMatchObject({ ok: false, failure: expect.stringContaining(reason), isDataUsable: true });
     paste(advice.at(-1));
     expect(await verify(dir)).toMatchObject({ ok: true });
+  });
+
+  it.each([
+    [15, /^Nomad would start, .* would not catch up\.$/, /^No data is lost/],
+    [33, /^Nomad may not start/, /^If most of the other servers run/],
+  ])('is judged by its snapshot if entry %i cannot be decoded', async (index, failure, advice) => {
+    const { offset = 0 } = readForeign(RAFT_BOLTDB, HEALTHY_LOG).entries[index - 1] ?? {};
+    const outcome = await verifyChanged('nomad-server', patch(RAFT_DB, offset, [0xc1]));
+    expect(outcome).toMatchObject({ ok: false, failure: expect.stringMatching(failure) });
+    expect(outcome.advice[0]).toMatch(advice);
   });
 
   it('may know a type that is new, which is not damage', async () => {
@@ -156,9 +167,12 @@ describe('Consul', () => {
     expect(existsSync(join(dir.path, 'raft/peers.json'))).toBe(false);
     const survivorId = /-qx (\S+)/.exec(commands[0] ?? '')?.[1] ?? '';
     write('node-id', survivorId)(dir.path);
+    // A running server holds this lock.
+    for (const command of commands) spawnSync('flock', [join(dir.path, 'raft/raft.db'), 'sh', '-c', command]);
+    expect(existsSync(join(dir.path, 'raft/peers.json'))).toBe(false);
     for (const command of commands) paste(command);
     expect(JSON.parse(readFileSync(join(dir.path, 'raft/peers.json'), 'utf8'))).toMatchObject([{ id: survivorId }]);
-    expect(readdirSync(dir.path)).toContainEqual(expect.stringMatching(/^raft-copy-\d+$/));
+    expect(readdirSync(dir.path)).toContain('before-recovery');
   });
 });
 

@@ -336,7 +336,7 @@ describe('whether a server would start', () => {
     ).verify();
     let step = await reports.next();
     while (step.done !== true) step = await reports.next();
-    expect(step.value).toMatchObject({ ok: true, failure: undefined, advice: [] });
+    expect(step.value).toMatchObject({ ok: true, advice: [] });
   });
 
   it('depends on the list of the segments', async () => {

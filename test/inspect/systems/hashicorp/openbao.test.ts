@@ -47,3 +47,14 @@ it('a state is refused if it depends on an uncertain transaction', async () => {
     'Entry 11 is a transaction of OpenBao',
   );
 });
+
+it('verify names OpenBao and its command', async () => {
+  await using dir = await TempDir.make();
+  const segment = new SegmentWriter(1, 0).batch({ index: 1, term: 2, text: TRANSACTION });
+  await dir.write(`raft/wal/${segmentFile(1, 0)}`, segment.file());
+  const reports = createLogSource(await locateAnyLog(dir.path)).verify();
+  let step = await reports.next();
+  while (step.done !== true) step = await reports.next();
+  expect(step.value.failure).toMatch(/^OpenBao /);
+  expect(step.value.advice[0]).toContain('run bao in place of vault');
+});

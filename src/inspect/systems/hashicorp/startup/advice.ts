@@ -3,6 +3,7 @@
 import { quoteShellArg } from '../../../../lib/text/quote.ts';
 import { type ForeignFact, findFact, findUnusedName } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
+import type { Peer } from '../entry-decoder.ts';
 import type { StartupState } from '../snapshots.ts';
 import { COMMANDS_BY_PROGRAM, requireVariable, suggestRestore } from './operator-commands.ts';
 
@@ -10,10 +11,8 @@ const UNKNOWN_DATA_DIRECTORY = requireVariable('DATA_DIR', 'the directory that c
 const UNKNOWN_ID = requireVariable('NODE_ID', 'the node ID of that server');
 const UNKNOWN_BACKUP = requireVariable('BACKUP', 'the backup file');
 
-export interface Peer {
-  readonly id: string;
-  readonly address: string;
-}
+/** Matches a path that ends in `raft` or `raft/wal`. */
+const RAFT_DIRECTORY_PATTERN = /(^|\/)raft(\/wal)?\/?$/;
 
 /** What a server's files show about it. */
 export interface ServerDetails {
@@ -26,6 +25,8 @@ export interface ServerDetails {
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
   readonly existingFileNames: readonly string[];
+  /** Whether its log is in `raft/wal`, and not in `raft/raft.db`. */
+  readonly isWal?: boolean;
   /** Its `vault.db` or newest snapshot. */
   readonly state?: Pick<StartupState, 'path' | 'index' | 'timeMs'>;
   /** The index of the last readable entry of its log. */
@@ -62,11 +63,11 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
 function suggestSurvivorRecovery(program: Program, server: ServerDetails): readonly string[] {
   const { id: ownId, servers = [], dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
   const others = servers.filter(({ id }) => id !== ownId);
-  if (others.length === 0) return [suggestPeersFile(server, {})];
+  if (others.length === 0) return [suggestPeersFile(program, server, {})];
   // Vault usually has its ID only in its configuration.
   const testId = (id: string) =>
     program === 'Vault' ? `test ${UNKNOWN_ID} = ${id}` : `grep -qx ${id} ${directory}/node-id`;
-  return others.map((peer) => `${testId(quoteShellArg(peer.id))} && ${suggestPeersFile(server, peer)}`);
+  return others.map((peer) => `${testId(quoteShellArg(peer.id))} && ${suggestPeersFile(program, server, peer)}`);
 }
 
 /** Returns the steps that restart a server as a cluster of one, from its snapshot or `vault.db`. */
@@ -114,11 +115,30 @@ function describeLostWrites({ state, lastIndex = 0n }: ServerDetails): string {
   return `Any writes after entry ${index}${time} are lost${entries}.`;
 }
 
-/** Returns the command that makes a server the only member. That empties its log, so the command keeps a copy. */
-export function suggestPeersFile(server: ServerDetails, peer: Partial<Peer>): string {
-  const { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
-  const copy = `cp -a ${directory}/raft ${directory}/raft-copy-$(date +%s)`;
-  return `${copy} && echo ${formatPeersArgument(peer)} > ${directory}/raft/peers.json`;
+/**
+ * Returns the command that makes a server the only member. On its next start, the server applies its entire log, saves
+ * the result, empties the log, and takes its members from `peers.json`. The command therefore keeps a copy first.
+ */
+export function suggestPeersFile(
+  program: Program | undefined,
+  { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames, isWal }: ServerDetails,
+  peer: Partial<Peer>,
+  separator = ' ',
+): string {
+  const statePaths = program === undefined ? ['raft'] : COMMANDS_BY_PROGRAM[program].statePaths;
+  const boltFile = program === 'Vault' ? 'vault.db' : isWal ? 'raft/wal/wal-meta.db' : 'raft/raft.db';
+  const copy = `${directory}/${findUnusedName('before-recovery', existingFileNames)}`;
+  return [
+    // This comes first, so that a variable that is not set stops the command before it creates anything.
+    `peers=${formatPeersArgument(peer)}`,
+    // A running server locks its bbolt files. Without this guard, its next restart would split a healthy cluster.
+    // If flock were given the path, it would create a file that is missing, and succeed.
+    `flock --verbose -n 0 < ${directory}/${boltFile}`,
+    `mkdir ${copy}`,
+    `cp -a ${statePaths.map((path) => `${directory}/${path}`).join(' ')} ${copy}/`,
+    `echo "$peers" > ${directory}/raft/peers.json`,
+    `chown --reference=${directory}/raft ${directory}/raft/peers.json`,
+  ].join(` &&${separator}`);
 }
 
 /** Returns the content of a `peers.json` with one server, as a shell argument. */
@@ -144,6 +164,12 @@ export function suggestMoveAside(
 
 function indent(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
+}
+
+/** Returns the data directory, quoted for a shell, or undefined if the log is not inside `raft`. */
+export function findQuotedDataDirectory(logDirectory: string): string | undefined {
+  if (!RAFT_DIRECTORY_PATTERN.test(logDirectory)) return undefined;
+  return quoteShellArg(logDirectory.replace(RAFT_DIRECTORY_PATTERN, '') || '.');
 }
 
 export function suggestBackupRestore(

@@ -1,13 +1,14 @@
 // Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
 // replays the log: the newest snapshot, or `vault.db`.
 
-import { quoteShellArg } from '../../../../lib/text/quote.ts';
 import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
+import { parseServerList } from '../entry-decoder.ts';
 import { checkSnapshots, type StartupState } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
-import { type Peer, type ServerDetails, suggestServerReplacement } from './advice.ts';
+import { findQuotedDataDirectory, type ServerDetails, suggestServerReplacement } from './advice.ts';
 import { checkMemberFiles, readNodeId } from './member-files.ts';
+import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 import { checkPendingEntries } from './pending-entries.ts';
 
 /** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
@@ -22,8 +23,8 @@ export interface LogStoreDetails {
   readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
-/** Matches a path that ends in `raft` or `raft/wal`. */
-const RAFT_DIRECTORY_PATTERN = /(^|\/)raft(\/wal)?\/?$/;
+const OPENBAO_NOTE =
+  'This log has transactions of OpenBao. Below, read OpenBao for Vault, and run bao in place of vault.';
 
 export async function diagnoseHashicorpStartup(
   log: CheckedLog,
@@ -39,55 +40,75 @@ export async function diagnoseHashicorpStartup(
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
-  // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
-  const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   const pending = await checkPendingEntries(log, program, state.index);
   const serverList = pending.servers ?? state.servers ?? findFact(log.facts, 'servers');
-  const facts = serverList && !findFact(log.facts, 'servers') ? [createFact('servers', serverList)] : [];
-  const isListReliable = log.ok || (program === 'Vault' && state.path !== undefined);
+  const isLogUsable = log.ok || (program !== undefined && isDamageCovered(log, state));
+  const isListReliable = isLogUsable || (program === 'Vault' && state.path !== undefined);
   const server: ServerDetails = {
     ...identifyServer(await readNodeId(raftDirectory, files), serverList, program, isListReliable),
-    dataDirectory: findQuotedDataDirectory(files),
+    dataDirectory: findQuotedDataDirectory(files.directory),
     existingFileNames,
+    isWal: store.readLastIndex !== undefined,
     state,
     lastIndex: log.last?.index,
   };
+  const name = pending.isOpenBao ? 'OpenBao' : (program ?? 'The server');
+  const facts = [
+    ...(serverList && !findFact(log.facts, 'servers') ? [createFact('servers', serverList)] : []),
+    ...(pending.isOpenBao ? [createFact('fork', name)] : []),
+  ];
+  const addNote = (advice: readonly string[]) =>
+    pending.isOpenBao && advice.length > 0 ? [OPENBAO_NOTE, ...advice] : advice;
   const failureBesidesDamage = log.hasAllFiles
     ? (store.failure ??
       (program === 'Vault' ? findMissingVaultState(log, files, state) : undefined) ??
-      findStateFailure(log, state, isOutsideDataDirectory) ??
+      findStateFailure(log, state, existingFileNames) ??
       (await findLogBehindState(log, state, store)))
     : undefined;
-  const failure = failureBesidesDamage ?? (log.ok ? pending.failure : describeDamage(log, store));
+  const failure = failureBesidesDamage ?? (isLogUsable ? pending.failure : describeDamage(log, store));
   if (failure !== undefined) {
     const advice =
       program === undefined
         ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
         : suggestServerReplacement(program, server);
-    return { stateReports: state.reports, facts, failure: `${program ?? 'The server'} ${failure}.`, advice };
+    return { stateReports: state.reports, facts, failure: `${name} ${failure}.`, advice: addNote(advice) };
   }
   const stateReports = new Map([...state.reports].filter(([, { ok }]) => ok));
   const missingFiles = describeMissingFiles(log, state, program);
   const warnings = [...describeSkippedSnapshots(state, raftDirectory), ...missingFiles];
-  if (program === undefined || missingFiles.length > 0) return { stateReports, facts, advice: warnings };
+  if (program === undefined || missingFiles.length > 0) return { stateReports, facts, advice: addNote(warnings) };
   const member = await checkMemberFiles({ program, server, log, files, raftDirectory });
-  const advice = [...warnings, ...member.advice];
+  const backupAdvice = log.ok ? [] : suggestBackupAfterStart(program);
+  const diagnosis = { stateReports, facts, advice: addNote([...warnings, ...member.advice, ...backupAdvice]) };
   const isDataUsable = findFact(log.facts, 'removed') === undefined;
-  if (member.failure !== undefined)
-    return { stateReports, facts, failure: `${program} ${member.failure}.`, isDataUsable, advice };
+  if (member.failure !== undefined) return { ...diagnosis, failure: `${name} ${member.failure}.`, isDataUsable };
+  if (!log.ok) return { ...diagnosis, failure: `${name} ${describeCoveredDamage(state)}.` };
   const notChecked = [
     ...['its configuration', 'certificates', 'file permissions', 'the network'],
     program === 'Vault' ? 'the encrypted values' : 'the values inside commands',
     ...(server.id === undefined && program !== 'Vault' ? ['its ID (node-id is not here)'] : []),
+    ...(pending.isOpenBao ? ['what OpenBao requires beyond Vault'] : []),
     ...pending.notChecked,
   ];
-  return {
-    stateReports,
-    facts,
-    verdict: describeStart(program, (member.peers ?? server.servers)?.length),
-    notChecked,
-    advice,
-  };
+  const condition = describeStartCondition(program, (member.peers ?? server.servers)?.length);
+  return { ...diagnosis, verdict: `${name} would start and serve${condition}.`, notChecked };
+}
+
+/** Whether a starting server reads no damaged entry. It reads those after its state, and always the last one. */
+function isDamageCovered({ facts, last }: CheckedLog, { index: stateIndex = 0n }: StartupState): boolean {
+  const index = findFact(facts, 'lastDamagedEntry');
+  return index !== undefined && BigInt(index) <= stateIndex && BigInt(index) < (last?.index ?? 0n);
+}
+
+function describeCoveredDamage({ index }: StartupState): string {
+  return `would start, because its state up to entry ${index} covers the damage. But as leader, it could not send a damaged entry, so a server that needs one would not catch up`;
+}
+
+function suggestBackupAfterStart(program: Program): readonly string[] {
+  return [
+    'No data is lost. The damage goes away when the server compacts its log past it. Start it, and save a backup:',
+    `  ${COMMANDS_BY_PROGRAM[program].snapshotCommand} save backup-$(date +%s).snap`,
+  ];
 }
 
 function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): string {
@@ -96,12 +117,12 @@ function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): s
   return 'would panic when it opens or writes raft.db, because the list of free pages is damaged';
 }
 
-function describeStart(program: Program, serverCount: number | undefined): string {
+function describeStartCondition(program: Program, serverCount: number | undefined): string {
   const conditions = [
     ...(program === 'Vault' ? ['it is unsealed'] : []),
     ...(serverCount === 1 ? [] : ['most servers of its cluster run']),
   ];
-  return `${program} would start and serve${conditions.length === 0 ? '' : ` once ${conditions.join(' and ')}`}.`;
+  return conditions.length === 0 ? '' : ` once ${conditions.join(' and ')}`;
 }
 
 function describeSkippedSnapshots({ reports, index }: StartupState, raftDirectory: string): readonly string[] {
@@ -118,9 +139,11 @@ function describeSkippedSnapshots({ reports, index }: StartupState, raftDirector
 function findStateFailure(
   { first, facts }: CheckedLog,
   { reports, index: stateIndex, preventsStart }: StartupState,
-  isOutsideDataDirectory: boolean,
+  existingFileNames: readonly string[],
 ): string | undefined {
   if (preventsStart) return 'would not start, because its state is damaged';
+  // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
+  const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   // raft-wal keeps deleted entries in its first file.
   const firstIndex = BigInt(findFact(facts, 'deletedBefore') ?? first?.index ?? 0n);
   if (firstIndex <= (stateIndex ?? 0n) + 1n || (reports.size === 0 && isOutsideDataDirectory)) return undefined;
@@ -152,7 +175,7 @@ function findMissingVaultState(
   { directory }: ServerFiles,
   { reports }: StartupState,
 ): string | undefined {
-  if (last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory)) return undefined;
+  if (last === undefined || findQuotedDataDirectory(directory) === undefined) return undefined;
   // A `vault.db` counts as present if it is damaged or has keys.
   const hasState = [...reports.values()].some(({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0');
   if (hasState) return undefined;
@@ -197,19 +220,9 @@ function identifyServer(
   program: Program | undefined,
   isListReliable: boolean,
 ): Pick<ServerDetails, 'id' | 'servers' | 'isOnlyServer'> {
-  const servers = (serverList ? serverList.split(', ') : []).map((text): Peer => {
-    const [id = '', address = ''] = text.split(' at ');
-    return { id, address };
-  });
+  const servers = parseServerList(serverList);
   const isListed = servers.some(({ id }) => id === nodeId);
   // Vault ignores the file `node-id` if its configuration has an ID.
   const id = program === 'Vault' && !isListed ? undefined : nodeId;
   return { id, servers, isOnlyServer: isListReliable && servers.length === 1 && (id === undefined || isListed) };
-}
-
-/** Returns the data directory, quoted for a shell, or undefined if the log is not inside `raft`. */
-export function findQuotedDataDirectory({ directory }: ServerFiles): string | undefined {
-  return RAFT_DIRECTORY_PATTERN.test(directory)
-    ? quoteShellArg(directory.replace(RAFT_DIRECTORY_PATTERN, '') || '.')
-    : undefined;
 }

@@ -5,14 +5,8 @@ import { tryParseJson } from '../../../../lib/json.ts';
 import { quoteShellArg } from '../../../../lib/text/quote.ts';
 import { type CheckedLog, findFact, type ServerFiles } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
-import { formatServerList } from '../entry-decoder.ts';
-import {
-  type Peer,
-  type ServerDetails,
-  suggestMoveAside,
-  suggestPeersFile,
-  suggestServerReplacement,
-} from './advice.ts';
+import { formatServerList, type Peer } from '../entry-decoder.ts';
+import { type ServerDetails, suggestMoveAside, suggestPeersFile, suggestServerReplacement } from './advice.ts';
 import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 
 const UUID_PATTERN = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
@@ -73,8 +67,7 @@ async function checkKeyrings({ program, server, files, raftDirectory }: Member):
   for (const path of COMMANDS_BY_PROGRAM[program].keyringPaths) {
     const text = await readText(`${raftDirectory}/../${path}`, files);
     const keys = tryParseJson(text);
-    const isValid = Array.isArray(keys) && keys.length > 0 && keys.every((key) => GOSSIP_KEY_PATTERN.test(key));
-    if (text === undefined || isValid) continue;
+    if (text === undefined || (Array.isArray(keys) && keys.length > 0 && keys.every(isGossipKey))) continue;
     const advice = [
       `Move it away. ${program} then uses the key in its configuration. If the key was rotated, copy the file from another server:`,
       suggestMove(path, server),
@@ -82,6 +75,10 @@ async function checkKeyrings({ program, server, files, raftDirectory }: Member):
     return { failure: `would not start, because ${path} is not a list of gossip keys`, advice };
   }
   return undefined;
+}
+
+function isGossipKey(key: unknown): boolean {
+  return typeof key === 'string' && GOSSIP_KEY_PATTERN.test(key);
 }
 
 async function checkPeersFile({ program, server, files, raftDirectory }: Member): Promise<Finding | undefined> {
@@ -127,7 +124,7 @@ function checkMembership({ program, server }: Member): Finding | undefined {
     advice: [
       `If it was removed and the others run, start ${program} and let it join them.`,
       `If it was recovered with a wrong ID and no other server runs, make it the only one. With ${program} stopped:`,
-      `  ${suggestPeersFile(server, address === undefined ? { id } : { id, address })}`,
+      `  ${suggestPeersFile(program, server, address === undefined ? { id } : { id, address })}`,
     ],
   };
 }

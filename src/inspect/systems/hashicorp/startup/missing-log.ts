@@ -1,7 +1,6 @@
 import type { MissingLogCase, ServerFiles } from '../../log-format.ts';
 import { checkSnapshots } from '../snapshots.ts';
-import { suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
-import { findQuotedDataDirectory } from './diagnose-startup.ts';
+import { findQuotedDataDirectory, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 
 /** Consul and Nomad write `peers.info` into `raft` on their first start. Nomad keeps `raft` under `server`. */
 const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
@@ -18,7 +17,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   const state = await checkSnapshots('.', files);
   // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
-  const dataDirectory = findQuotedDataDirectory(files);
+  const dataDirectory = findQuotedDataDirectory(files.directory);
   const server = { dataDirectory, existingFileNames: await files.list('..'), state };
   if (state.preventsStart)
     return [

@@ -7,6 +7,7 @@ import type { CheckedLog } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
 import { decodeConfiguredServers } from '../describe-entry.ts';
 import { formatServerList } from '../entry-decoder.ts';
+import { findTransactionStart } from '../vault/describe-command.ts';
 
 /** The highest message types of Consul 2.1 and Nomad 2.0. Newer versions and Enterprise editions have higher ones. */
 const KNOWN_TYPE_MAX = { Consul: 43, Nomad: 77 } as const;
@@ -26,6 +27,8 @@ interface PendingEntries {
   /** The servers of the last configuration among the entries. */
   servers?: string;
   notChecked: readonly string[];
+  /** Whether any entry, pending or not, is a transaction of OpenBao. Its files are otherwise like Vault's. */
+  isOpenBao?: boolean;
 }
 
 export async function checkPendingEntries(
@@ -36,6 +39,7 @@ export async function checkPendingEntries(
   const result: PendingEntries = { notChecked: [] };
   let previousIndex = stateIndex;
   await log.readEntries(({ index, command, foreign }) => {
+    if (program === 'Vault') result.isOpenBao ||= findTransactionStart(command) !== undefined;
     if (index <= (stateIndex ?? 0n)) return;
     if (previousIndex !== undefined && index > previousIndex + 1n)
       result.failure ??= `would not start: entry ${previousIndex + 1n} is in neither its log nor its state`;

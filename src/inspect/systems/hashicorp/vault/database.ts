@@ -90,6 +90,7 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
     reports: new Map(report === undefined ? [] : [[path, report]]),
     path: report?.ok === true ? VAULT_DATABASE_FILE : undefined,
     index: report?.ok === true ? report.index : undefined,
+    term: report?.term,
     preventsStart: report?.ok === false,
     servers: report?.servers || undefined,
   };
