@@ -156,7 +156,7 @@ function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEff
   return keys;
 }
 
-/** One entry of Nomad can change jobs of the same name in several namespaces. */
+/** Returns the keys that `name` stands for: one entry of Nomad can change that job in several namespaces. */
 function listMatchingKeys({ changes }: ForeignEffect, name: string): readonly string[] {
   const matches = changes.filter((change) => change.namespace !== undefined && hasKeyName(change, name));
   return matches.length === 0 ? [name] : matches.map(qualifyKey);

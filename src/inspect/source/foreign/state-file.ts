@@ -1,11 +1,10 @@
 // Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
 import { existsSync } from 'node:fs';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
-import { tryParseJson } from '../../../lib/json.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
@@ -23,7 +22,7 @@ import type { KeyState } from '../../replay/key-state.ts';
 import type { SavedReplay } from '../../systems/foreign-replay.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import { BackupChecker } from '../../systems/hashicorp/backup.ts';
-import { readSnapshot } from '../../systems/hashicorp/saved-states.ts';
+import { loadSnapshot } from '../../systems/hashicorp/saved-states.ts';
 import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
 import { findSnapshotProblem, parseSnapshotIndex } from '../../systems/hashicorp/snapshots.ts';
 import { suggestBackupRestore } from '../../systems/hashicorp/startup/advice.ts';
@@ -114,17 +113,9 @@ async function checkSnapshotDirectory(directory: string): Promise<StateFileCheck
   const problem = await findSnapshotProblem('.', createServerFiles(directory));
   const index = parseSnapshotIndex(basename(resolve(directory)));
   const facts = index === undefined ? [] : [createFact('index', index)];
-  const report = {
-    file: directory,
-    ok: problem === undefined,
-    facts,
-    problems: problem === undefined ? [] : [problem],
-  };
-  return {
-    report,
-    system: 'hashicorp/raft',
-    advice: ['This is one snapshot. To check a server, give its data directory.'],
-  };
+  const problems = problem === undefined ? [] : [problem];
+  const advice = ['This is one snapshot. To check a server, give its data directory.'];
+  return { report: { file: directory, ok: problem === undefined, facts, problems }, system: 'hashicorp/raft', advice };
 }
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
@@ -167,13 +158,7 @@ export async function readStateFileKeys(
 
 async function findStateLoader(path: string, needsValue: (key: string) => boolean) {
   const directory = findSnapshotDirectory(path);
-  if (directory !== undefined)
-    return async () => {
-      const meta = Object(tryParseJson(await readFile(join(directory, 'meta.json'), 'utf8').catch(() => '')));
-      if (!Number.isInteger(meta.Index) || !Number.isInteger(meta.Term)) return undefined;
-      const position = { index: BigInt(meta.Index), term: BigInt(meta.Term) };
-      return await readSnapshot('.', createServerFiles(directory), position, needsValue);
-    };
+  if (directory !== undefined) return () => loadSnapshot('.', createServerFiles(directory), needsValue);
   const format = await detectStateFormat(path);
   if (format !== undefined) return () => runFileParser(path, () => format.readKeys(needsValue));
   return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;

@@ -77,6 +77,7 @@ export const RAFT_WAL: ForeignFormat = {
   diagnoseStartup: async (log, files) =>
     await diagnoseHashicorpStartup(log, files, {
       raftDirectory: '..',
+      isWal: true,
       damageConsequence:
         'would start on this log, because it checks only the last write. But it would lack entries or use damaged ones',
       failure: await findWalOpenFailure(files),

@@ -30,6 +30,7 @@ export class KeyReplay implements ForeignReplay {
     this.#options = options;
   }
 
+  /** `isUncertain` marks a transaction of OpenBao that may have failed. Its writes are assumed. */
   apply({ index, foreign }: LogEntry, isUncertain = false): ForeignEffect {
     const requestedChanges = foreign?.payload.changes ?? [];
     const conditionalChanges = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);

@@ -1,10 +1,9 @@
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
-import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignReplay, SavedReplay, SavedStateSource } from '../foreign-replay.ts';
 import type { ServerFiles } from '../log-format.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
-import { findSnapshotProblem, listHashicorpSnapshots } from './snapshots.ts';
+import { findSnapshotProblem, listHashicorpSnapshots, readSnapshotMeta } from './snapshots.ts';
 import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /** Lists the snapshots and `vault.db`, from which a replay can start. `raftDirectory` is relative to the log. */
@@ -12,24 +11,24 @@ export async function listSavedStates(raftDirectory: string, files: ServerFiles)
   const snapshots = await listHashicorpSnapshots(raftDirectory, files);
   const vaultDatabasePath = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
   return [
-    ...snapshots.map(({ path, index, term }) => ({
+    ...snapshots.map(({ path, index }) => ({
       index,
-      read: (needsFullValue: (key: string) => boolean) => readSnapshot(path, files, { index, term }, needsFullValue),
+      read: (needsFullValue: (key: string) => boolean) => loadSnapshot(path, files, needsFullValue),
     })),
     { read: async (needsFullValue) => await files.read(vaultDatabasePath, () => readVaultKeys(needsFullValue)) },
   ];
 }
 
 /** Loads the snapshot in the directory `path`. Returns undefined if it is damaged. */
-export async function readSnapshot(
+export async function loadSnapshot(
   path: string,
   files: ServerFiles,
-  position: Position,
   needsFullValue: (key: string) => boolean,
 ): Promise<SavedReplay | undefined> {
-  if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
+  const meta = await readSnapshotMeta(path, files);
+  if (meta === undefined || (await findSnapshotProblem(path, files, meta)) !== undefined) return undefined;
   const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(needsFullValue));
-  return replay && { replay, ...position };
+  return replay && { replay, index: meta.index, term: meta.term };
 }
 
 function* loadReplayFromSnapshot(needsFullValue: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {

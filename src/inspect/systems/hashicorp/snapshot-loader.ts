@@ -20,7 +20,7 @@ type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
 const VAULT_KEY_TAG = 0x0a;
 
-/** The types of the rows in Nomad's snapshots, named as by `nomad operator snapshot inspect`. */
+/** The types of the rows in Nomad's snapshots, numbered from 0 and named as by `nomad operator snapshot inspect`. */
 const NOMAD_ROW_TYPES: Readonly<Record<number, string>> = {
   ...`Node Job Index Eval Alloc TimeTable PeriodicLaunch JobSummary VaultAccessor JobVersion Deployment ACLPolicy ACLToken
   SchedulerConfig ClusterMetadata ServiceIdentityTokenAccessor ScalingPolicy CSIPlugin CSIVolume ScalingEvents EventSink

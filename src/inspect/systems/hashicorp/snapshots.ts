@@ -2,6 +2,7 @@
 // `meta.json` and a `state.bin`.
 
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { tryParseJson } from '../../../lib/json.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
@@ -35,7 +36,7 @@ export function parseSnapshotIndex(name: string): bigint | undefined {
 }
 
 /** What `meta.json` records about the `state.bin` next to it. */
-interface SnapshotMeta {
+interface SnapshotMeta extends Position {
   readonly stateBytes: number;
   /** CRC-64, in base64. */
   readonly crc: string;
@@ -67,7 +68,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
   const reports = new Map<string, StateReport>();
   let preventsStart = false;
   for (const { name, path, index, term, timeMs } of await listHashicorpSnapshots(raftDirectory, files)) {
-    const meta = await files.read(`${path}/meta.json`, readSnapshotMeta);
+    const meta = await readSnapshotMeta(path, files);
     const problem = await findSnapshotProblem(path, files, meta);
     // A running server may just have deleted this old snapshot.
     if (problem !== undefined && !(await files.list(directory)).includes(name)) continue;
@@ -94,7 +95,7 @@ export async function findSnapshotProblem(
   files: ServerFiles,
   meta?: SnapshotMeta,
 ): Promise<string | undefined> {
-  const { stateBytes, crc: expectedCrc } = meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
+  const { stateBytes, crc: expectedCrc } = meta ?? (await readSnapshotMeta(path, files)) ?? {};
   if (stateBytes === undefined) return 'its meta.json is missing or damaged';
   const actual = await files.read(`${path}/state.bin`, computeStateChecksum);
   if (actual === undefined) return 'its state.bin is missing';
@@ -102,18 +103,16 @@ export async function findSnapshotProblem(
   return actual.crc === expectedCrc ? undefined : 'the checksum of its state.bin does not match';
 }
 
-function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefined> {
-  const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
-  try {
-    const meta = JSON.parse(text ?? '');
-    if (typeof meta.Size !== 'number' || typeof meta.CRC !== 'string') return undefined;
+/** Returns undefined if the `meta.json` of the snapshot in the directory `path` is missing or damaged. */
+export function readSnapshotMeta(path: string, files: ServerFiles): Promise<SnapshotMeta | undefined> {
+  return files.read(`${path}/meta.json`, function* (length) {
+    const meta = Object(tryParseJson(tryDecodeUtf8(yield { position: 0, length })));
+    const { Index: index = 0, Term: term = 0, Size: stateBytes, CRC: crc } = meta;
+    if (![index, term, stateBytes].every(Number.isInteger) || typeof crc !== 'string') return undefined;
     const servers: unknown = meta.Configuration?.Servers;
-    const serverList = Array.isArray(servers) ? servers.map(({ ID: id, Address: address }) => ({ id, address })) : [];
-    return { stateBytes: meta.Size, crc: meta.CRC, servers: formatServerList(serverList) };
-  } catch {
-    // The caller reports the file as damaged.
-    return undefined;
-  }
+    const peers = Array.isArray(servers) ? servers.map((each) => ({ id: each?.ID, address: each?.Address })) : [];
+    return { index: BigInt(index), term: BigInt(term), stateBytes, crc, servers: formatServerList(peers) };
+  });
 }
 
 function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'stateBytes' | 'crc'>> {

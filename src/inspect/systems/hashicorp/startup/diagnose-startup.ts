@@ -15,6 +15,7 @@ import { checkPendingEntries } from './pending-entries.ts';
 export interface LogStoreDetails {
   /** The path of the server's directory `raft`, relative to the log directory. */
   readonly raftDirectory: string;
+  readonly isWal?: boolean;
   /** The effect of a damaged log, as the text after the program's name, such as `may not start on this log`. */
   readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
@@ -48,7 +49,7 @@ export async function diagnoseHashicorpStartup(
     ...identifyServer(await readNodeId(raftDirectory, files), serverList, program, isListReliable),
     dataDirectory: findQuotedDataDirectory(files.directory),
     existingFileNames,
-    isWal: store.readLastIndex !== undefined,
+    isWal: store.isWal === true,
     state,
     lastIndex: log.last?.index,
   };
