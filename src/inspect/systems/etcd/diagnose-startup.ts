@@ -5,6 +5,7 @@ import {
   type AdviceContext,
   chainCommands,
   collectAdviceContext,
+  formatAwaitExit,
   formatEtcdctl,
   suggestCompaction,
 } from './advice/context.ts';
@@ -41,10 +42,10 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   if (failure === undefined && log.ok) {
     if (memberFiles === undefined) return { stateReports, advice: [], asOnlyMember };
     const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];
-    return { stateReports, ...describeStartup(memberFiles), advice, asOnlyMember };
+    return { stateReports, ...describeStartup(memberFiles, context), advice, asOnlyMember };
   }
   const remedySteps = {
-    replace: suggestMemberReplacement(context),
+    replace: [...suggestRebuild(context, memberFiles, log), ...suggestMemberReplacement(context)],
     'add again': ['To bring it back with the data of the others:', ...indent(rejoin)],
     'free space': suggestFreeingSpace(context),
     none: [],
@@ -59,9 +60,12 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   };
 }
 
-function describeStartup(memberFiles: MemberFiles): Pick<StartupDiagnosis, 'verdict' | 'notChecked'> {
-  const { database, version, isVersionKnown } = memberFiles;
-  const isAlone = database?.members.length === 1;
+function describeStartup(
+  memberFiles: MemberFiles,
+  { members }: AdviceContext,
+): Pick<StartupDiagnosis, 'verdict' | 'notChecked'> {
+  const { version, isVersionKnown } = memberFiles;
+  const isAlone = members.length === 1;
   const notChecked = [
     'its settings, certificates and file permissions',
     'the contents of keys and requests',
@@ -106,6 +110,19 @@ function buildRestorableState(context: AdviceContext): RestorableState | undefin
   return restoresBackup || context.database?.ok !== true || appliedIndex === 0n
     ? undefined
     : { appliedIndex, commands: restore };
+}
+
+/** Returns the repair that loses nothing, if only the database is missing, damaged or stale. */
+function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, log: CheckedLog): readonly string[] {
+  const { rebuild } = buildProcedures(context);
+  if (rebuild === undefined || !log.ok || !files?.canRebuild || files.wal.selfRemovalIndex > 0) return [];
+  const { database, starts } = files;
+  if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
+  return [
+    'Its log is intact from entry 1, so let etcd rebuild its database from it. That loses no write:',
+    ...indent(rebuild),
+    'Use what follows only if that fails.',
+  ];
 }
 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {
@@ -176,7 +193,10 @@ async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly st
 function suggestMoveIntoMember(quotedPath: string, takenNames: readonly string[]): readonly string[] {
   return [
     ...(takenNames.includes('member')
-      ? [`  mv -T ${quotedPath}/member ${quotedPath}/${findUnusedName('member.old', takenNames)} &&`]
+      ? [
+          `  ${formatAwaitExit(quotedPath)} &&`,
+          `  mv -T ${quotedPath}/member ${quotedPath}/${findUnusedName('member.old', takenNames)} &&`,
+        ]
       : []),
     `  mkdir -m 700 ${quotedPath}/member && mv ${quotedPath}/wal ${quotedPath}/snap ${quotedPath}/member/ &&`,
     `  chown -R --reference=${quotedPath} ${quotedPath}/member`,

@@ -40,6 +40,8 @@ export interface MemberFiles {
   /** How etcd would start. An unknown version has one for each way in which known versions choose a snapshot. */
   readonly starts: readonly StartFromSnapshot[];
   readonly alarms: readonly Alarm[];
+  /** Whether etcd would rebuild all of its state from the WAL if `member/snap` were gone. */
+  readonly canRebuild: boolean;
 }
 
 export interface StartFromSnapshot {
@@ -79,7 +81,20 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
   });
   const sequenceGap = findSequenceGap(walNames);
   const alarms = listAlarms(database, wal);
-  return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms };
+  // A stale database can have the version from before an upgrade.
+  const canRebuild =
+    SNAPSHOT_SOURCES.get(/^\d+\.\d+/.exec(wal.clusterVersion)?.[0] ?? '') === 'file' &&
+    hasWholeHistory(wal, database?.consistentIndex ?? 0);
+  return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms, canRebuild };
+}
+
+/** Returns whether the WAL begins with an empty state, and etcd can apply each entry since. */
+function hasWholeHistory(wal: StartupWalReader, appliedIndex: number): boolean {
+  // A restore also begins with entry 1, but records a snapshot in term 1, in which no leader exists.
+  const isRestored = wal.snapshots.some(({ term }) => term === 1);
+  const lastIndex = findLastEntryIndex(wal.entryRuns, 0, '') ?? 0;
+  const isApplicable = wal.stopPoint?.error === undefined && wal.undecodableIndex + wal.unknownRequestIndex === 0;
+  return !isRestored && isApplicable && wal.commitIndex > 0 && lastIndex >= Math.max(wal.commitIndex, appliedIndex);
 }
 
 /** Returns the alarms that are active once etcd has applied the rest of its log to its database. */

@@ -185,7 +185,7 @@ describe('a member of etcd', () => {
     const directory = join(FIXTURES, 'end-lost');
     const { advice } = await verdictOn(directory);
     const etcdctl = '  etcdctl --endpoints=http://127.0.0.1:43030,http://127.0.0.1:43020';
-    expect(advice).toContain(`${etcdctl} member remove bc1f94b7f713fbd3`);
+    expect(advice.join()).toContain(`|| ${etcdctl.trim()} member remove bc1f94b7f713fbd3; } &&`);
     expect(advice).toContain(`${etcdctl} member add m1 --peer-urls=http://127.0.0.1:43011 &&`);
     expect(advice.join('\n')).toContain(
       `etcdutl snapshot restore ${directory}/member/snap/db --skip-hash-check --bump-revision 1000000000 --mark-compacted --data-dir ${directory}/new`,

@@ -1,4 +1,5 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
@@ -32,7 +33,7 @@ const setVersion = (version: string) => field(1300, field(1, Buffer.from(version
 
 describe('without a snapshot file and a database', () => {
   it('etcd 3.6 replays its log, and 3.7 fails', async () => {
-    expect((await verify(join(FIXTURES, 'no-snap-3.6'))).verdict).toMatch(/^etcd 3.6 would start and serve/);
+    expect((await verify(join(FIXTURES, 'no-snap-3.6'))).verdict).toBe('etcd 3.6 would start and serve.');
     expect((await verify(join(FIXTURES, 'no-snap-3.7'))).failure).toContain('failed to recover v3 backend');
   });
 
@@ -99,6 +100,51 @@ it('etcd starts with a page twice in the free list, and fails later', async () =
   expect([ok, failure]).toEqual([false, expect.stringMatching(/^etcd would start, .* later writes/)]);
 });
 
+describe('a member with a damaged database', () => {
+  /** Copies a member to where kubeadm has it, and returns the advice for it. */
+  async function advise(root: TempDir, fixture: string): Promise<string> {
+    cpSync(join(FIXTURES, fixture), join(root.path, 'var/lib/etcd'), { recursive: true });
+    await root.write('var/lib/etcd/member/snap/db', Buffer.alloc(8192, 1));
+    await root.write('etc/kubernetes/manifests/etcd.yaml', Buffer.from('kind: Pod'));
+    return (await verify(join(root.path, 'var/lib/etcd'))).advice.join('\n');
+  }
+
+  it.each([
+    ['kubernetes', true],
+    ['no-snap-3.6', true],
+    ['no-snap-3.7', false],
+    ['restored', false],
+  ])('%s is rebuilt from its log: %s', async (fixture, isRebuilt) => {
+    await using root = await TempDir.make();
+    expect((await advise(root, fixture)).startsWith('Its log is intact from entry 1')).toBe(isRebuilt);
+  });
+
+  it('keeps its manifest if BACKUP is not set', async () => {
+    await using root = await TempDir.make();
+    const block = (await advise(root, 'no-snap-3.7')).replace(/^\S.*/gm, '');
+    expect(spawnSync('bash', ['-c', block]).stderr.toString()).toContain('BACKUP: set it');
+    expect(existsSync(join(root.path, 'etc/kubernetes/manifests/etcd.yaml'))).toBe(true);
+  });
+
+  it.runIf(process.platform === 'linux')('is repaired only once, and not while its log is locked', async () => {
+    await using root = await TempDir.make();
+    const block = (await advise(root, 'no-snap-3.6')).split(/^\S.*/m)[1]?.replace('timeout 30', 'timeout 1') ?? '';
+    const wal = join(root.path, 'var/lib/etcd', WAL);
+    expect(spawnSync('flock', [wal, 'bash', '-c', block]).status).toBe(124);
+    expect(spawnSync('bash', ['-c', block], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+    expect(spawnSync('bash', ['-c', block]).stdout.toString()).toContain('has run before');
+    expect(existsSync(join(root.path, 'etc/kubernetes/manifests/etcd.yaml'))).toBe(true);
+  });
+});
+
+it('the restore of a database that is older than the log names the backup', async () => {
+  await using dir = await TempDir.make();
+  const writer = new WalWriter().begin().snapshot(0, 0).put(1, 1).put(70, 1);
+  await dir.write(WAL, writer.state(1, 70).file());
+  await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
+  expect((await verify(dir.path)).restorable?.commands.join()).toMatch(/entries 62 to 70.*your last backup/);
+});
+
 describe('the advice fits an installation below a mounted root', () => {
   it.each([
     [
@@ -118,7 +164,12 @@ describe('the advice fits an installation below a mounted root', () => {
       'other',
       ['chroot ROOT k3s server --cluster-reset', 'delete node m1'],
     ],
-    ['RKE2', 'var/lib/rancher/rke2/server/db/etcd', 'other', ['chroot ROOT systemctl stop rke2-server &&']],
+    [
+      'RKE2',
+      'var/lib/rancher/rke2/server/db/etcd',
+      'other',
+      ['systemctl stop rke2-server &&\n  chroot ROOT rke2-killall.sh &&\n  timeout 30 '],
+    ],
     ['a service', 'var/lib/etcd', 'other', ['# Stop etcd on this machine first.']],
   ])('%s', async (_, dataDirectory, file, texts) => {
     await using root = await TempDir.make();

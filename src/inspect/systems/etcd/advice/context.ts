@@ -9,9 +9,17 @@ import type { EtcdDatabaseReport } from '../replay/database.ts';
 /** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
 const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
 
+/** Matches what `requireVariable` returns. */
+const VARIABLE_PATTERN = /"\$\{\w+:\?[^}]*\}"/g;
+
+/** Matches a call of a program that a machine may lack. */
+const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl|kubectl|openssl|k3s|rke2|rke2-killall\.sh)(?= |$)/gm;
+
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
   readonly database: EtcdDatabaseReport | undefined;
+  /** The index up to which the log shows entries as committed; 0 without a log. */
+  readonly commitIndex: number;
   /** This member. Undefined for one of several that has lost its log, because only the log records the ID. */
   readonly self: ForeignMember | undefined;
   readonly members: readonly ForeignMember[];
@@ -46,6 +54,7 @@ export async function collectAdviceContext(
   return {
     installation: await findInstallationOfFiles(files),
     database,
+    commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
     members,
     dataDirectory,
@@ -57,6 +66,43 @@ export async function collectAdviceContext(
 /** Joins commands, one per line, so that a command that fails stops the later ones. */
 export function chainCommands(commands: readonly string[]): readonly string[] {
   return commands.map((line, i) => (i === commands.length - 1 || line.endsWith('\\') ? line : `${line} &&`));
+}
+
+/** Chains `commands` after checks of all that they need, so that a block that cannot finish does not stop etcd. */
+export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: readonly string[]): readonly string[] {
+  const text = commands.join('\n');
+  const variables = [...new Set(text.match(VARIABLE_PATTERN))];
+  const programs = [...new Set(text.match(PROGRAM_PATTERN))];
+  const refuseRepeat = `{ test ! -e ${oldDirectory} || ! echo 'This has run before. For new advice, run raft again.'; }`;
+  return chainCommands([
+    ...variables.map((variable) => (variable.includes('{BACKUP:') ? `ls -d ${variable}` : `: ${variable}`)),
+    ...(programs.length === 0 ? [] : [`hash ${programs.join(' ')}`]),
+    ...(text.includes(oldDirectory) ? [refuseRepeat] : []),
+    ...commands,
+  ]);
+}
+
+/**
+ * Returns a command that fails unless etcd releases the member's files within 30 seconds. `flock` does not see the
+ * OFD locks on the WAL, which are the only ones left if the database was deleted or replaced. /proc/locks has all.
+ */
+export function formatAwaitExit(dataDirectory: string): string {
+  const isLocked = 'stat -c ":%i " "$@" | grep -qFf - /proc/locks';
+  return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd still runs."; sleep 3; done' - ${dataDirectory}/member/*/*`;
+}
+
+/** Returns the command after which etcd finds no snapshot and no database, and so applies its whole log again. */
+export function formatMoveStateAside({ dataDirectory, oldDirectory }: AdviceContext): string {
+  return `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`;
+}
+
+/** Returns comments for a restore of the member's database, if that lacks entries that the log has committed. */
+export function warnOfOldDatabase({ database, commitIndex }: AdviceContext): readonly string[] {
+  if (database?.isReadable !== true || database.consistentIndex >= commitIndex) return [];
+  return [
+    `# This database is older than the log: it lacks the committed entries ${database.consistentIndex + 1} to ${commitIndex}.`,
+    '# If raft log verify shows a higher consistent index for your last backup, restore that file instead.',
+  ];
 }
 
 /** Returns `etcdctl` with the flags that reach `members`. Its default endpoint could belong to another cluster. */

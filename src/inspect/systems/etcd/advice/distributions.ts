@@ -2,7 +2,14 @@
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import { RANCHER_UNITS } from '../installation.ts';
-import { type AdviceContext, chainCommands } from './context.ts';
+import {
+  type AdviceContext,
+  chainAfterChecks,
+  chainCommands,
+  formatAwaitExit,
+  formatMoveStateAside,
+  warnOfOldDatabase,
+} from './context.ts';
 
 /** Each procedure is a list of shell commands and comments. */
 export interface Procedures {
@@ -11,6 +18,8 @@ export interface Procedures {
   /** Bootstraps a new cluster from the member's database or, if `restoresBackup`, from a backup. */
   readonly restore: readonly string[];
   readonly restoresBackup: boolean;
+  /** Lets etcd rebuild its database from its log. Undefined where an operator manages the member's files. */
+  readonly rebuild?: readonly string[];
   /** Makes an intact member the only one of its cluster. */
   readonly continueAlone: readonly string[];
 }
@@ -18,7 +27,15 @@ export interface Procedures {
 export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rke2', root: string): Procedures {
   const { database, self, dataDirectory, oldDirectory } = context;
   const service = RANCHER_UNITS[kind];
-  const stop = runBelow(root, `systemctl stop ${service}`);
+  const stop = [`systemctl stop ${service}`, ...(kind === 'rke2' ? ['rke2-killall.sh'] : [])];
+  const whileStopped = (commands: readonly string[]) => [
+    ...(kind === 'rke2' ? ['# etcd outlives rke2-server. rke2-killall.sh stops it, and all pods of this node.'] : []),
+    ...chainAfterChecks(context, [
+      ...stop.map((line) => runBelow(root, line)),
+      formatAwaitExit(dataDirectory),
+      ...commands,
+    ]),
+  ];
   const start = runBelow(root, `systemctl start ${service}`);
   const reset = runBelow(root, `${kind} server --cluster-reset`);
   const databaseDirectory = `/var/lib/rancher/${kind}/server/db`;
@@ -35,8 +52,7 @@ export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rk
   return {
     rejoin: [
       '# kubectl must reach another server. Deleting the node removes its etcd member and its labels.',
-      ...chainCommands([
-        stop,
+      ...whileStopped([
         `kubectl delete node ${node} --ignore-not-found`,
         `mv -T ${directory} ${directory}-old-$(date +%s)`,
       ]),
@@ -44,18 +60,16 @@ export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rk
     ],
     restore: [
       stopOthers,
-      ...chainCommands([
-        stop,
+      ...warnOfOldDatabase(context),
+      ...whileStopped([
         ...(restoresBackup ? [] : [appendHash]),
         `${reset} --cluster-reset-restore-path=${backup}`,
         start,
       ]),
     ],
     restoresBackup,
-    continueAlone: [
-      stopOthers,
-      ...chainCommands([stop, `cp -aT ${dataDirectory}/member ${oldDirectory}`, reset, start]),
-    ],
+    rebuild: whileStopped([formatMoveStateAside(context), start]),
+    continueAlone: [stopOthers, ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, reset, start])],
   };
 }
 

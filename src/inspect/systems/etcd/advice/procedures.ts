@@ -6,7 +6,14 @@ import type { ForeignMember } from '../../foreign-entry.ts';
 import { findFact } from '../../log-format.ts';
 import { formatTlsFlags, getParkedPath } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
-import { type AdviceContext, chainCommands, formatEtcdctl } from './context.ts';
+import {
+  type AdviceContext,
+  chainAfterChecks,
+  formatAwaitExit,
+  formatEtcdctl,
+  formatMoveStateAside,
+  warnOfOldDatabase,
+} from './context.ts';
 import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './distributions.ts';
 
 /** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
@@ -20,9 +27,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
     return buildRancherProcedures(context, installation.kind, installation.root);
   if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context, installation.root);
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
-  const { stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
-  // A running etcd holds a lock on its database.
-  const awaitExit = database === undefined ? [] : [`flock --verbose -w 30 ${dataDirectory}/member/snap/db true`];
+  const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
+  const whileStopped = (commands: readonly string[]) => [
+    ...note,
+    ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory), ...commands]),
+  ];
   const moveAside = `mv -T ${dataDirectory}/member ${oldDirectory}`;
   const others = members.filter((member) => member !== self);
   const etcdctl = formatEtcdctl(others, formatTlsFlags(installation));
@@ -32,17 +41,18 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const source = restoresBackup
     ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
     : `${dataDirectory}/member/snap/db --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+  // An earlier paste may have removed the member, and then failed to add it.
+  const remove = `{ ! ${etcdctl} member list | grep -q ${id} || ${etcdctl} member remove ${id}; }`;
   return {
-    rejoin: [
-      ...stop,
-      // `member add` fails while the old member exists. So these two need no `&&`, and can be pasted again.
-      ...(self?.isRemoved ? [] : [`${etcdctl} member remove ${id}`]),
-      ...chainCommands([...awaitExit, `${etcdctl} member add ${name} --peer-urls=${peerUrls}`, moveAside, ...join]),
-    ],
+    rejoin: whileStopped([
+      ...(self?.isRemoved ? [] : [remove]),
+      `${etcdctl} member add ${name} --peer-urls=${peerUrls}`,
+      moveAside,
+      ...join,
+    ]),
     restore: [
-      ...stop,
-      ...chainCommands([
-        ...awaitExit,
+      ...warnOfOldDatabase(context),
+      ...whileStopped([
         `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
         `  ${formatMemberFlags(self, members)}`,
         `chown -R --reference=${dataDirectory} ${newDirectory}`,
@@ -52,21 +62,20 @@ export function buildProcedures(context: AdviceContext): Procedures {
       ...(members.length === 1 ? [] : [OTHER_MEMBERS_NOTE]),
     ],
     restoresBackup,
-    continueAlone: [
-      ...stop,
-      ...chainCommands([...awaitExit, `cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
-    ],
+    rebuild: whileStopped([formatMoveStateAside(context), ...start]),
+    continueAlone: whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
   };
 }
 
-/** The lines that stop etcd, and that start it: as before, as a new member, and as the only member. */
-type EtcdControl = Readonly<Record<'stop' | 'start' | 'join' | 'force', readonly string[]>>;
+/** A comment to read first, and the lines that stop etcd, and that start it: as before, as a new member, and as the only member. */
+type EtcdControl = Readonly<Record<'note' | 'stop' | 'start' | 'join' | 'force', readonly string[]>>;
 
 /** The files do not show what runs a service or with which options, so its operator stops and starts it. */
 function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
   const { name } = quoteMember(self);
   return {
-    stop: ['# Stop etcd on this machine first.'],
+    note: ['# Stop etcd on this machine first.'],
+    stop: [],
     start: ["echo 'Now start etcd.'"],
     join: ["echo 'Now start etcd with the settings above.'"],
     force: [
@@ -85,10 +94,10 @@ function controlStaticPod(manifestPath: string, { self, members }: AdviceContext
     return `sed -i ${quoteShellArg(script)} ${parked}`;
   };
   return {
-    stop: [
+    note: [
       '# kubeadm installs neither etcdctl nor etcdutl. Get them from https://github.com/etcd-io/etcd/releases first.',
-      `mv ${manifest} ${parked}`,
     ],
+    stop: [`{ test ! -e ${manifest} || mv ${manifest} ${parked}; }`],
     start: [start],
     join: [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
     force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd serves`],
