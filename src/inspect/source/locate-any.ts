@@ -24,6 +24,10 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
     await throwIfServerLacksLog(join(path, '../..'));
   return await locateLog(path).catch(async (error: unknown) => {
     await throwIfServerLacksLog(path);
+    if (existsSync(join(path, 'client/state.db')) && !existsSync(join(path, 'server')))
+      throw new RaftError('no-such-file', `${path} is the data directory of a Nomad client, which has no Raft log.`, {
+        suggestions: ['Pass the data directory of a Nomad server.'],
+      });
     throw error;
   });
 }

@@ -1,7 +1,7 @@
 // Each verdict is what Nomad 1.11.3 or Vault 2.0.1 did with the same change to its files.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -112,12 +112,64 @@ describe('Nomad', () => {
 
   it.each([
     [15, /^Nomad would start, .* would not catch up\.$/, /^No data is lost/],
-    [33, /^Nomad may not start/, /^If most of the other servers run/],
+    [33, /^Nomad may not start/, /^Its files list no other server/],
   ])('is judged by its snapshot if entry %i cannot be decoded', async (index, failure, advice) => {
     const { offset = 0 } = readForeign(RAFT_BOLTDB, HEALTHY_LOG).entries[index - 1] ?? {};
     const outcome = await verifyChanged('nomad-server', patch(RAFT_DB, offset, [0xc1]));
     expect(outcome).toMatchObject({ ok: false, failure: expect.stringMatching(failure) });
     expect(outcome.advice[0]).toMatch(advice);
+  });
+
+  it('is told to save a backup if its snapshot is cut, and keeps its files while it runs', async () => {
+    await using dir = await copyFixture('nomad-server', patchCommand(33, 0, 120));
+    const [snapshot] = readdirSync(join(dir.path, 'server/raft/snapshots'));
+    write(`server/raft/snapshots/${snapshot}/state.bin`, 'cut')(dir.path);
+    const { advice } = await verify(dir);
+    expect(advice[0]).toMatch(/^If Nomad still runs here, do not stop it/);
+    const move = advice.find((line) => line.includes(' mv ')) ?? '';
+    const BACKUP = join(dir.path, NODE_ID);
+    spawnSync('flock', [join(dir.path, RAFT_DB), 'sh', '-c', move], { env: { PATH: process.env.PATH, BACKUP } });
+    expect(existsSync(join(dir.path, RAFT_DB))).toBe(true);
+    paste(move, { BACKUP });
+    expect(readdirSync(join(dir.path, 'server/damaged')).sort()).toEqual(['backup.snap', 'raft']);
+    expect(advice.at(-1)).toContain(`restore ${dir.path}/server/damaged/backup.snap`);
+  });
+
+  it('keeps its files while it runs with a deleted raft.db', async () => {
+    await using dir = await copyFixture('nomad-server', () => {});
+    const descriptor = openSync(join(dir.path, RAFT_DB), 'r');
+    rmSync(join(dir.path, RAFT_DB));
+    const { suggestions } = await verify(dir).catch((error) => error);
+    expect(suggestions[0]).toContain('lists no other server');
+    const move = `${suggestions[2]} true`;
+    paste(move);
+    closeSync(descriptor);
+    expect(existsSync(join(dir.path, 'server/raft'))).toBe(true);
+    paste(move);
+    expect(existsSync(join(dir.path, 'server/raft'))).toBe(false);
+  });
+
+  it('gets the advice for an only server first if its files list no other', async () => {
+    const { advice } = await verifyChanged('nomad-server', write(RAFT_DB, HEALTHY_LOG.subarray(0, 8 * PAGE_BYTES)));
+    expect(advice[0]).toMatch(/^Its files list no other server.* from its last snapshot/);
+    expect(advice).toContain('Go on only if that worked. An only server would come back empty.');
+  });
+
+  it('gets a note if its log ends before its snapshot', async () => {
+    const { ok, advice } = await verifyChanged('nomad-server', (directory) => {
+      const snapshots = join(directory, 'server/raft/snapshots');
+      renameSync(join(snapshots, '2-28-1798286962057'), join(snapshots, '2-54-1798286962057'));
+      const meta = 'server/raft/snapshots/2-54-1798286962057/meta.json';
+      write(meta, readFileSync(join(directory, meta), 'utf8').replace(/"Index":\s*28/, '"Index":54'))(directory);
+    });
+    expect([ok, advice]).toEqual([true, [expect.stringContaining('writes after entry 54 may be missing')]]);
+  });
+
+  it('has no log as a client', async () => {
+    await using dir = await TempDir.make();
+    await dir.write('client/state.db', new Uint8Array());
+    const message = expect.stringContaining('Nomad client');
+    await expect(verify(dir)).rejects.toMatchObject({ code: 'no-such-file', message });
   });
 
   it('may know a type that is new, which is not damage', async () => {
@@ -197,6 +249,21 @@ describe('Vault', () => {
     const renamed = Buffer.from(database.replaceAll('core/keyring', 'core/keyrinh'), 'latin1');
     const { ok, states } = await verifyChanged('vault/v1', write('vault.db', renamed));
     expect([ok, states?.[0]?.problems]).toEqual([false, ['it lacks the key core/keyring']]);
+  });
+
+  it('serves only if it can be unsealed and has the ID of a member', async () => {
+    const { verdict, notChecked } = await verifyChanged('vault/v1');
+    expect(verdict).toMatch(
+      /^Vault would start, and serve if unsealing succeeds .* node_id in its configuration is \S+ or /,
+    );
+    expect(notChecked).toContain('the encrypted keyring and values');
+  });
+
+  it('needs only a start if the only server has lost raft.db', async () => {
+    const change: Change = (directory) => rmSync(join(directory, 'raft'), { recursive: true });
+    await using dir = await copyFixture('vault-old-state', change);
+    await dir.write('raft/raft.db', new Uint8Array());
+    await expect(verify(dir)).rejects.toMatchObject({ suggestions: [expect.stringContaining('creates a new log')] });
   });
 
   it('refuses to unseal after its removal', async () => {

@@ -149,7 +149,7 @@ describe('whether a server would start', () => {
     expect(damaged.text).toContain(
       `  consul operator raft list-peers | grep -q ${ID} && consul operator raft remove-peer -id=${ID}\n`,
     );
-    expect(damaged.text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n');
+    expect(damaged.text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n');
     expect(damaged.text).not.toMatch(/nomad|vault/i);
   });
 
@@ -176,7 +176,7 @@ describe('whether a server would start', () => {
     };
     const { failure, text } = await verdictOn('vault/v1', meta);
     expect(failure).toBe('Vault would not start, because its state is damaged.');
-    expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
+    expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
     expect(text).toMatch(/ {2}vault operator raft remove-peer "\$\{NODE_ID:\?/);
   });
 
@@ -197,7 +197,7 @@ describe('whether a server would start', () => {
     expect(ok).toBe(false);
     expect(failure).toMatch(/^Vault also needs vault.db, which is missing or empty here/);
     const files = how === 'no' ? 'DIR/raft' : 'DIR/raft DIR/vault.db';
-    expect(text).toContain(`  mkdir DIR/damaged && mv ${files} DIR/damaged/\n`);
+    expect(text).toContain(` && mkdir DIR/damaged && mv ${files} DIR/damaged/\n`);
   });
 
   it('is denied if raft.db is no database any more, and the damaged files get a new place each time', async () => {
@@ -211,7 +211,7 @@ describe('whether a server would start', () => {
       ok: false,
       failure: 'Consul would not start, because its log is damaged.',
     });
-    expect(text).toContain('  mkdir DIR/damaged3 && mv DIR/raft DIR/damaged3/\n');
+    expect(text).toContain(' && mkdir DIR/damaged3 && mv DIR/raft DIR/damaged3/\n');
   });
 
   it.each(['no', 'an empty'])('is said of Consul and Nomad with %s raft.db', async (how) => {
@@ -238,7 +238,7 @@ describe('whether a server would start', () => {
       suggestions: [
         expect.stringContaining('If the other servers run, start this one'),
         expect.stringMatching(/^If it is the only one, do not start it yet, .* after entry 84 \(2026-.*Z\) are lost/),
-        `  mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/ &&`,
+        expect.stringContaining(` && mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/ &&`),
         expect.stringContaining(`  (cd ${moved} && sha256sum `),
         expect.stringContaining('# Start Consul'),
         expect.stringContaining(` && consul snapshot restore ${moved}/state.snap `),
@@ -256,7 +256,7 @@ describe('whether a server would start', () => {
       expect(ok).toBe(false);
       expect(failure).toMatch(/^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/);
       // With the others' help, or without it.
-      expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
+      expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
       expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/damaged/ && mkdir DIR/raft && chown ');
     });
 
@@ -302,7 +302,7 @@ describe('whether a server would start', () => {
       suggestServerReplacement('Vault', { ...names, state: { path: 'vault.db', index: 40n }, lastIndex: 42n }),
     ).toEqual([
       'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, among them its log from entry 41 to 42. With Vault stopped:',
-      '  mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
+      '  flock --verbose -n 0 < DIR/vault.db && mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
       '  # Start Vault.',
       '  vault operator unseal',
     ]);

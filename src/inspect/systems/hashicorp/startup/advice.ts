@@ -1,11 +1,11 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
-import { quoteShellArg } from '../../../../lib/text/quote.ts';
+import { quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import { type ForeignFact, findFact, findUnusedName } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
 import type { Peer } from '../entry-decoder.ts';
 import type { StartupState } from '../snapshots.ts';
-import { COMMANDS_BY_PROGRAM, requireVariable, suggestRestore } from './operator-commands.ts';
+import { COMMANDS_BY_PROGRAM, suggestRestore } from './operator-commands.ts';
 
 const UNKNOWN_DATA_DIRECTORY = requireVariable('DATA_DIR', 'the directory that contains raft');
 const UNKNOWN_ID = requireVariable('NODE_ID', 'the node ID of that server');
@@ -21,12 +21,16 @@ export interface ServerDetails {
   readonly servers?: readonly Peer[];
   /** Whether it is certainly the only server of its cluster. */
   readonly isOnlyServer?: boolean;
+  /** Whether its files list no other server. Others may have joined in entries that are damaged. */
+  readonly listsOnlyItself?: boolean;
   /** The data directory, quoted for a shell; undefined if the log is a copy outside of one. */
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
   readonly existingFileNames: readonly string[];
   /** Whether its log is in `raft/wal`, and not in `raft/raft.db`. */
   readonly isWal?: boolean;
+  /** Whether the bbolt file that it locks while it runs is missing. */
+  readonly lacksLockFile?: boolean;
   /** Its `vault.db` or newest snapshot. */
   readonly state?: Pick<StartupState, 'path' | 'index' | 'timeMs'>;
   /** The index of the last readable entry of its log. */
@@ -36,25 +40,36 @@ export interface ServerDetails {
 /** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {
   const { statePaths, removePeer, joinSteps, restoreNewCluster } = COMMANDS_BY_PROGRAM[program];
-  const { id, isOnlyServer, state } = server;
-  const moveAside = suggestMoveAside(statePaths, server).command;
+  const { id, isOnlyServer, listsOnlyItself, state } = server;
+  const { asideDirectory, command: moveAside } = suggestMoveAside(program, statePaths, server);
+  // The restore reads a copy that exists only if the move succeeded, so it cannot overwrite a server that still runs.
+  const backup = `${asideDirectory}/backup.snap`;
   const suggestBackupRecovery = (condition: string) => [
     `${condition} start a new cluster from the last backup. All later writes are lost. With ${program} stopped:`,
-    ...indent([`test -s ${UNKNOWN_BACKUP} && ${moveAside}`, `# Start ${program}.`, ...restoreNewCluster('"$BACKUP"')]),
+    ...indent([
+      `test -s ${UNKNOWN_BACKUP} && ${moveAside} && cp "$BACKUP" ${backup}`,
+      `# Start ${program}.`,
+      ...restoreNewCluster(backup),
+    ]),
   ];
   const suggestOwnRecovery = (condition: string) =>
     state?.path === undefined
       ? suggestBackupRecovery(condition)
       : suggestLocalStateRecovery(program, server, condition);
   if (isOnlyServer) return suggestOwnRecovery('It is the only server, so');
-  return [
+  const clusterSteps = [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
     `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
+    'Go on only if that worked. An only server would come back empty.',
     `Then here, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
     `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
     ...indent([...suggestSurvivorRecovery(program, server), `# Start ${program}. Then replace the others as above.`]),
-    ...suggestOwnRecovery('If none is intact, or this is the only one,'),
+  ];
+  return [
+    ...(listsOnlyItself
+      ? [...suggestOwnRecovery('Its files list no other server. Unless one joined later,'), ...clusterSteps]
+      : [...clusterSteps, ...suggestOwnRecovery('If none is intact, or this is the only one,')]),
     ...(state?.path === undefined ? [] : suggestBackupRecovery('If only a backup is left,')),
   ];
 }
@@ -78,7 +93,7 @@ export function suggestLocalStateRecovery(
 ): readonly string[] {
   const { startFromStateSteps, restoreNewCluster } = COMMANDS_BY_PROGRAM[program];
   const { id, isOnlyServer, servers, state, dataDirectory: directory = UNKNOWN_DATA_DIRECTORY } = server;
-  const { asideDirectory, command: moveAside } = suggestMoveAside(['raft'], server);
+  const { asideDirectory, command: moveAside } = suggestMoveAside(program, ['raft'], server);
   const suffix = `${describeLostWrites(server)} With ${program} stopped:`;
   // Vault can start directly from `vault.db`. Consul and Nomad need the snapshot packed as a backup.
   if (startFromStateSteps !== undefined) {
@@ -121,24 +136,35 @@ function describeLostWrites({ state, lastIndex = 0n }: ServerDetails): string {
  */
 export function suggestPeersFile(
   program: Program | undefined,
-  { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames, isWal }: ServerDetails,
+  server: ServerDetails,
   peer: Partial<Peer>,
   separator = ' ',
 ): string {
+  const { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames } = server;
   const statePaths = program === undefined ? ['raft'] : COMMANDS_BY_PROGRAM[program].statePaths;
-  const boltFile = program === 'Vault' ? 'vault.db' : isWal ? 'raft/wal/wal-meta.db' : 'raft/raft.db';
   const copy = `${directory}/${findUnusedName('before-recovery', existingFileNames)}`;
   return [
     // This comes first, so that a variable that is not set stops the command before it creates anything.
     `peers=${formatPeersArgument(peer)}`,
-    // A running server locks its bbolt files. Without this guard, its next restart would split a healthy cluster.
-    // If flock were given the path, it would create a file that is missing, and succeed.
-    `flock --verbose -n 0 < ${directory}/${boltFile}`,
+    // Without this guard, the next restart of a running server would split a healthy cluster.
+    suggestStoppedTest(program, { ...server, lacksLockFile: false }),
     `mkdir ${copy}`,
     `cp -a ${statePaths.map((path) => `${directory}/${path}`).join(' ')} ${copy}/`,
     `echo "$peers" > ${directory}/raft/peers.json`,
     `chown --reference=${directory}/raft ${directory}/raft/peers.json`,
   ].join(` &&${separator}`);
+}
+
+/** Returns a command that fails while the server runs. */
+function suggestStoppedTest(
+  program: Program | undefined,
+  { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, isWal, lacksLockFile }: ServerDetails,
+): string {
+  // A running server keeps its files open even after they are deleted.
+  if (lacksLockFile) return `! ls -l /proc/[0-9]*/fd 2>/dev/null | grep -F "$(realpath ${directory})/raft/"`;
+  const boltFile = program === 'Vault' ? 'vault.db' : isWal ? 'raft/wal/wal-meta.db' : 'raft/raft.db';
+  // If flock were given the path, it would create a file that is missing, and succeed.
+  return `flock --verbose -n 0 < ${directory}/${boltFile}`;
 }
 
 /** Returns the content of a `peers.json` with one server, as a shell argument. */
@@ -149,17 +175,20 @@ function formatPeersArgument({ id, address }: Partial<Peer>): string {
   return quoteShellArg(JSON.stringify([{ id, address }]));
 }
 
-/** Returns the command that moves files into a new subdirectory, and the path of that subdirectory. */
+/** Returns the command that moves a stopped server's files into a new subdirectory, and that subdirectory. */
 export function suggestMoveAside(
+  program: Program,
   paths: readonly string[],
-  { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames }: ServerDetails,
+  server: ServerDetails,
 ): { readonly asideDirectory: string; readonly command: string } {
+  const { dataDirectory: directory = UNKNOWN_DATA_DIRECTORY, existingFileNames } = server;
   const isPresent = (name: string) => existingFileNames.includes(name);
   const pathArguments = (paths.some(isPresent) ? paths.filter(isPresent) : paths)
     .map((name) => `${directory}/${name}`)
     .join(' ');
   const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
-  return { asideDirectory, command: `mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/` };
+  const move = `mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`;
+  return { asideDirectory, command: `${suggestStoppedTest(program, server)} && ${move}` };
 }
 
 function indent(lines: readonly string[]): readonly string[] {

@@ -3,7 +3,7 @@
 
 import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
-import { parseServerList } from '../entry-decoder.ts';
+import { type Peer, parseServerList } from '../entry-decoder.ts';
 import { checkSnapshots, type StartupState } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
 import { findQuotedDataDirectory, type ServerDetails, suggestServerReplacement } from './advice.ts';
@@ -50,6 +50,7 @@ export async function diagnoseHashicorpStartup(
     dataDirectory: findQuotedDataDirectory(files.directory),
     existingFileNames,
     isWal: store.isWal === true,
+    lacksLockFile: await lacksLockFile(program, files, store),
     state,
     lastIndex: log.last?.index,
   };
@@ -71,12 +72,16 @@ export async function diagnoseHashicorpStartup(
     const advice =
       program === undefined
         ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
-        : suggestServerReplacement(program, server);
+        : [...suggestBackupBeforeStop(program, log, state), ...suggestServerReplacement(program, server)];
     return { stateReports: state.reports, facts, failure: `${name} ${failure}.`, advice: addNote(advice) };
   }
   const stateReports = new Map([...state.reports].filter(([, { ok }]) => ok));
   const missingFiles = describeMissingFiles(log, state, program);
-  const warnings = [...describeSkippedSnapshots(state, raftDirectory), ...missingFiles];
+  const warnings = [
+    ...describeSkippedSnapshots(state, raftDirectory),
+    ...describeShortLog(log, state, program),
+    ...missingFiles,
+  ];
   if (program === undefined || missingFiles.length > 0) return { stateReports, facts, advice: addNote(warnings) };
   const member = await checkMemberFiles({ program, server, log, files, raftDirectory });
   const backupAdvice = log.ok ? [] : suggestBackupAfterStart(program);
@@ -86,13 +91,40 @@ export async function diagnoseHashicorpStartup(
   if (!log.ok) return { ...diagnosis, failure: `${name} ${describeCoveredDamage(state)}.` };
   const notChecked = [
     ...['its configuration', 'certificates', 'file permissions', 'the network'],
-    program === 'Vault' ? 'the encrypted values' : 'the values inside commands',
+    program === 'Vault' ? 'the encrypted keyring and values' : 'the values inside commands',
     ...(server.id === undefined && program !== 'Vault' ? ['its ID (node-id is not here)'] : []),
     ...(pending.isOpenBao ? ['what OpenBao requires beyond Vault'] : []),
     ...pending.notChecked,
   ];
-  const condition = describeStartCondition(program, (member.peers ?? server.servers)?.length);
-  return { ...diagnosis, verdict: `${name} would start and serve${condition}.`, notChecked };
+  const condition = describeStartCondition(program, server.id, member.peers ?? server.servers);
+  return { ...diagnosis, verdict: `${name} would start${condition}.`, notChecked };
+}
+
+async function lacksLockFile(
+  program: Program | undefined,
+  files: ServerFiles,
+  store: LogStoreDetails,
+): Promise<boolean> {
+  if (program === 'Vault') return !(await files.list(`${store.raftDirectory}/..`)).includes(VAULT_DATABASE_FILE);
+  return store.isWal === true && !(await files.list('.')).includes('wal-meta.db');
+}
+
+/** Consul and Nomad keep their state in memory, so a running server does not need the snapshot that it has lost. */
+function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state: StartupState): readonly string[] {
+  const isSnapshotMissing = (first?.index ?? 0n) > (state.index ?? 0n) + 1n;
+  if (program === 'Vault' || (!isSnapshotMissing && [...state.reports.values()].every(({ ok }) => ok))) return [];
+  return [
+    `If ${program} still runs here, do not stop it: it has its data in memory. Save a backup now, then verify again:`,
+    `  ${COMMANDS_BY_PROGRAM[program].snapshotCommand} save backup-$(date +%s).snap`,
+  ];
+}
+
+/** Vault is left out: while it runs, `vault.db` often passes the end of a log that was read just before. */
+function describeShortLog({ last }: CheckedLog, { index = 0n }: StartupState, program?: Program): readonly string[] {
+  if (program === 'Vault' || last === undefined || last.index >= index) return [];
+  return [
+    `The log ends with entry ${last.index}, but the snapshot with entry ${index}. If the log is an old copy, writes after entry ${index} may be missing, unless other servers have them.`,
+  ];
 }
 
 /** Whether a starting server reads no damaged entry. It reads those after its state, and always the last one. */
@@ -118,12 +150,13 @@ function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): s
   return 'would panic when it opens or writes raft.db, because the list of free pages is damaged';
 }
 
-function describeStartCondition(program: Program, serverCount: number | undefined): string {
-  const conditions = [
-    ...(program === 'Vault' ? ['it is unsealed'] : []),
-    ...(serverCount === 1 ? [] : ['most servers of its cluster run']),
-  ];
-  return conditions.length === 0 ? '' : ` once ${conditions.join(' and ')}`;
+function describeStartCondition(program: Program, id: string | undefined, servers: readonly Peer[] = []): string {
+  const quorum = servers.length === 1 ? [] : ['most servers of its cluster run'];
+  if (program !== 'Vault') return [' and serve', ...quorum].join(' once ');
+  // Under an ID that is not a member, Vault unseals, but stays on standby.
+  const memberIds = servers.map((peer) => peer.id).join(' or ') || 'its ID in the cluster';
+  const idCondition = id === undefined ? [`node_id in its configuration is ${memberIds}`] : [];
+  return `, and serve if ${['unsealing succeeds', ...quorum, ...idCondition].join(' and ')}`;
 }
 
 function describeSkippedSnapshots({ reports, index }: StartupState, raftDirectory: string): readonly string[] {
@@ -220,10 +253,11 @@ function identifyServer(
   serverList: string | undefined,
   program: Program | undefined,
   isListReliable: boolean,
-): Pick<ServerDetails, 'id' | 'servers' | 'isOnlyServer'> {
+): Pick<ServerDetails, 'id' | 'servers' | 'isOnlyServer' | 'listsOnlyItself'> {
   const servers = parseServerList(serverList);
   const isListed = servers.some(({ id }) => id === nodeId);
   // Vault ignores the file `node-id` if its configuration has an ID.
   const id = program === 'Vault' && !isListed ? undefined : nodeId;
-  return { id, servers, isOnlyServer: isListReliable && servers.length === 1 && (id === undefined || isListed) };
+  const listsOnlyItself = servers.length === 1 && (id === undefined || isListed);
+  return { id, servers, listsOnlyItself, isOnlyServer: isListReliable && listsOnlyItself };
 }

@@ -38,7 +38,7 @@ export async function readNodeId(raftDirectory: string, files: ServerFiles): Pro
 
 export async function checkMemberFiles(member: Member): Promise<Finding> {
   if (member.program === 'Vault' && findFact(member.log.facts, 'removed') !== undefined) {
-    const advice = suggestServerReplacement('Vault', { ...member.server, isOnlyServer: false });
+    const advice = suggestServerReplacement('Vault', { ...member.server, isOnlyServer: false, listsOnlyItself: false });
     return { failure: 'would refuse to unseal: this server was removed from its cluster', advice };
   }
   const finding = checkNodeId(member) ?? (await checkKeyrings(member)) ?? (await checkPeersFile(member));
@@ -58,7 +58,7 @@ function checkNodeId({ program, server }: Member): Finding | undefined {
   const ownId = isOnlyServer ? servers[0]?.id : undefined;
   const advice =
     ownId === undefined
-      ? ['Move it away. The leader then adds the server under a new ID:', suggestMove('node-id', server)]
+      ? ['Move it away. The leader then adds the server under a new ID:', suggestMove(program, 'node-id', server)]
       : ['Write its ID back. Nothing is lost:', `  echo ${quoteShellArg(ownId)} > ${dataDirectory}/node-id`];
   return { failure, advice };
 }
@@ -70,7 +70,7 @@ async function checkKeyrings({ program, server, files, raftDirectory }: Member):
     if (text === undefined || (Array.isArray(keys) && keys.length > 0 && keys.every(isGossipKey))) continue;
     const advice = [
       `Move it away. ${program} then uses the key in its configuration. If the key was rotated, copy the file from another server:`,
-      suggestMove(path, server),
+      suggestMove(program, path, server),
     ];
     return { failure: `would not start, because ${path} is not a list of gossip keys`, advice };
   }
@@ -89,7 +89,7 @@ async function checkPeersFile({ program, server, files, raftDirectory }: Member)
   const peers = parsePeers(text);
   const advice = [
     'To start with the servers that it had before, move the file away:',
-    suggestMove('raft/peers.json', server),
+    suggestMove(program, 'raft/peers.json', server),
   ];
   if (peers === undefined)
     return { failure: 'would not start, because raft/peers.json is not a valid list of servers', advice };
@@ -129,8 +129,8 @@ function checkMembership({ program, server }: Member): Finding | undefined {
   };
 }
 
-function suggestMove(path: string, server: ServerDetails): string {
-  return `  ${suggestMoveAside([path], server).command}`;
+function suggestMove(program: Program, path: string, server: ServerDetails): string {
+  return `  ${suggestMoveAside(program, [path], server).command}   # with ${program} stopped`;
 }
 
 function readText(path: string, files: ServerFiles): Promise<string | undefined> {

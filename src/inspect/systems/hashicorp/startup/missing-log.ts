@@ -1,4 +1,5 @@
 import type { MissingLogCase, ServerFiles } from '../../log-format.ts';
+import { parseServerList } from '../entry-decoder.ts';
 import { checkSnapshots } from '../snapshots.ts';
 import { findQuotedDataDirectory, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 
@@ -18,19 +19,22 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
   const dataDirectory = findQuotedDataDirectory(files.directory);
-  const server = { dataDirectory, existingFileNames: await files.list('..'), state };
+  const listsOnlyItself = parseServerList(state.servers).length === 1;
+  const existingFileNames = await files.list('..');
+  const server = { dataDirectory, existingFileNames, state, listsOnlyItself, lacksLockFile: true };
   if (state.preventsStart)
     return [
       `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,
       ...suggestServerReplacement(program, server),
     ];
-  const restartAdvice =
-    'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
-  if (state.path === undefined) return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
+  const problem = 'raft.db is missing or empty.';
+  const restartAdvice = 'If the other servers run, start this one: they send it everything.';
+  if (state.path === undefined)
+    return [`${problem} ${restartAdvice}`, 'If it is the only one, start it and restore the last backup.'];
   // A sole server must not start with its snapshots in place: it would restart from term 1, and later delete its new
   // snapshots because the old ones have a higher term. That loses the entries in between.
-  return [
-    restartAdvice,
-    ...suggestLocalStateRecovery(program, server, 'If it is the only one, do not start it yet, but'),
-  ];
+  const ownSteps = suggestLocalStateRecovery(program, server, 'If it is the only one, do not start it yet, but');
+  return listsOnlyItself
+    ? [`${problem} Its snapshot lists no other server.`, ...ownSteps, restartAdvice]
+    : [`${problem} ${restartAdvice}`, ...ownSteps];
 }

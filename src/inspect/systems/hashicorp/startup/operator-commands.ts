@@ -1,3 +1,4 @@
+import { requireVariable } from '../../../../lib/text/quote.ts';
 import type { Program } from '../command-summary.ts';
 
 /** The shell commands and paths that the operators of Consul, Nomad or Vault use for recovery. */
@@ -60,9 +61,4 @@ export const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = 
 export function suggestRestore(program: Program, restoreArguments: string): string {
   const { snapshotCommand: command } = COMMANDS_BY_PROGRAM[program];
   return `${command} save before-restore-$(date +%s).snap && ${command} restore ${restoreArguments}`;
-}
-
-/** Returns a placeholder for a value that the files do not show. The shell refuses the command until it is set. */
-export function requireVariable(name: string, meaning: string): string {
-  return `"\${${name}:?set it to ${meaning}}"`;
 }

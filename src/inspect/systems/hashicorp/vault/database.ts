@@ -62,8 +62,10 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   const state = await readVaultState('.', files);
   const server = { dataDirectory: quoteShellArg(files.directory), existingFileNames: await files.list('.') };
   if (state.path !== undefined && state.servers?.split(', ').length === 1) {
-    if (!server.existingFileNames.includes('raft'))
-      return ['It is the only server, so start it. vault.db has its data.'];
+    if (!(await files.list('raft')).includes('wal'))
+      return [
+        `It is the only server, so start and unseal it. Vault creates a new log, and serves the data in vault.db, which ends with entry ${state.index}.`,
+      ];
     return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, state });
   }
   const [report] = state.reports.values();
@@ -76,7 +78,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   }
   return [
     'If `vault operator raft list-peers` still has this server, start Vault. The others send it everything.',
-    'If not, move vault.db away first. With it, Vault counts as initialized and cannot join.',
+    'If not, stop Vault and move vault.db away first. With it, Vault counts as initialized and cannot join.',
   ];
 }
 
