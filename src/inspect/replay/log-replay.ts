@@ -40,6 +40,13 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly goal: 'changes';
   /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
+  /** Without `key`: selects the keys whose changes and full values are needed. Default: all. */
+  readonly needsValue?: (key: string) => boolean;
+  /**
+   * Whether to include the revisions of etcd that only its database or a backup has. Their entries have index 0,
+   * unless there is no log at all: the index is then the revision.
+   */
+  readonly includesSavedRevisions?: boolean;
   /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a snapshot or database. */
   readonly needsRestoredItems?: boolean;
   /** A foreign database or snapshot that is larger than this makes the replay fail with `too-large`. */
@@ -88,6 +95,8 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   readonly effect: Effect;
   /** With `needsRestoredItems`: all keys before this entry, if they were just loaded from a snapshot or database. */
   readonly restored?: readonly KeyStateItem[] | undefined;
+  /** Set if unknown changes may lie between the previous entry and this one. */
+  readonly followsGap?: boolean;
 }
 
 /** The part of an entry's effect that all systems report. */

@@ -29,6 +29,8 @@ export interface LogLocation {
   readonly snapshotIndex?: bigint;
   /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
   readonly omitsEarlierSegments?: true;
+  /** Backups of the same etcd, which know parts of its past that the log and the database have lost. */
+  readonly backups?: readonly { readonly path: string; readonly name: string }[];
 }
 
 /** The subdirectory of a data directory that contains the segments. */

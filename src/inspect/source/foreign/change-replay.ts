@@ -12,12 +12,18 @@ import { createServerFiles } from './server-files.ts';
 export function openChangeReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { key, needsRestoredItems = false, stateBytesMax, progress, signal }: ChangeHistoryRequest,
+  {
+    key,
+    needsValue = (name) => key === undefined || name === key,
+    needsRestoredItems = false,
+    stateBytesMax,
+    progress,
+    signal,
+  }: ChangeHistoryRequest,
 ): LogReplay<ForeignEffect> {
   const gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[] };
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     const [{ path }] = location.segments;
-    const needsValue = (name: string) => key === undefined || name === key;
     const savedStates = await format.listSavedStates(createServerFiles(dirname(path), stateBytesMax));
     const timeSlice = new TimeSlice();
     const readSavedState = async (index: bigint) =>

@@ -1,0 +1,33 @@
+import { access } from 'node:fs/promises';
+import * as Flags from '@oclif/core/flags';
+import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { getReadablePath } from './find-log.ts';
+
+export const backupFlag = {
+  backup: Flags.string({
+    description: 'Also use this backup of the same etcd, to know more of its past. Repeat it for each file.',
+    helpValue: 'FILE',
+    multiple: true,
+    // Otherwise the arguments that follow would be read as backups.
+    multipleNonGreedy: true,
+  }),
+};
+
+/** Adds the files of `--backup` to a log of etcd. Errors: `usage`, `no-such-file`. */
+export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
+  if (names.length === 0) return location;
+  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('--backup is only for etcd.');
+  const backups = [];
+  for (const name of names) {
+    const path = await getReadablePath(name);
+    await access(path).catch((cause: unknown) => Promise.reject(createReadError(name, cause)));
+    if ((await detectStateFormat(path))?.system !== 'etcd')
+      throw createUsageError(`${name} is not a backup of etcd.`, [`raft log verify ${quoteShellArg(name)}`]);
+    backups.push({ path, name });
+  }
+  return { ...location, backups };
+}
