@@ -22,6 +22,11 @@ export function replaceProtoFields(
   return concatBytes([...pieces, message.subarray(copiedUntilOffset)]);
 }
 
+/** Encodes a length-delimited field. */
+export function encodeProtoField(field: number, value: Uint8Array): Uint8Array {
+  return concatBytes([encodeVarint(field * 8 + 2), encodeVarint(value.length), value]);
+}
+
 function encodeVarint(value: number): Uint8Array {
   const bytes: number[] = [];
   let rest = value;

@@ -60,7 +60,12 @@ function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undef
   const timeText = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
   const via = member === null ? '' : `via ${member}`;
   const author = [describeAuthor(change, sender), via].filter((part) => part !== '').join(', ');
-  const columns = formatForeignColumns(index, revision ?? '', timeText, escapeControlCharacters(author));
+  const columns = formatForeignColumns(
+    change.term === '0' ? '' : index,
+    revision ?? '',
+    timeText,
+    escapeControlCharacters(author),
+  );
   const description = escapeControlCharacters(
     `${change.namespace === undefined ? '' : `[${change.namespace}] `}${change.change}`,
   );

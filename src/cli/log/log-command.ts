@@ -1,8 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
+import { locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
+import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { BaseCommand } from '../base-command.ts';
-import { findLog, type ResolvedLog } from './find-log.ts';
+import { addBackups } from './backup-flag.ts';
+import { findLog, getReadablePath, type ResolvedLog } from './find-log.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {
@@ -33,6 +36,19 @@ export abstract class LogCommand extends BaseCommand {
     const log = await find(name, clusterDir, this.note);
     await throwIfNotALog(log.location);
     return log;
+  }
+
+  /** Like `requireLog`, but also accepts a database or backup of etcd, and adds the files of `--backup`. */
+  protected async requirePast(
+    name: string,
+    flags: { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
+  ): Promise<ResolvedLog> {
+    const path = await getReadablePath(name);
+    const isDatabase = (await detectStateFormat(path))?.system === 'etcd';
+    const log: ResolvedLog = isDatabase
+      ? { location: locateRevisions(path, name), writerStatus: 'none' }
+      : await this.requireLog(name, flags.dir);
+    return { ...log, location: await addBackups(log.location, flags.backup) };
   }
 
   /** Text for people is masked unless `--secrets` is given. Output for programs is masked only with `--mask`. */

@@ -37,15 +37,15 @@ export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
 }
 
 export function formatStateHeading(
-  { index, term, objects = [] }: KeyState,
+  { index, term, revision, objects = [] }: KeyState,
   keyCount: number,
   prefix: string,
   matchCount: number,
 ): string {
   // Only Nomad has objects, and it calls its keys variables.
   const noun = objects.length > 0 ? 'variable' : 'key';
-  if (index === 0n) return 'Before the first entry there are no keys.';
-  const intro = `After index ${index} (term ${term})`;
+  if (index === 0n && revision === undefined) return 'Before the first entry there are no keys.';
+  const intro = revision === undefined ? `After index ${index} (term ${term})` : `At revision ${revision}`;
   if (keyCount === 0) return `${intro} there are no ${noun}s.`;
   if (prefix !== '') {
     const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'begins' : 'begin'}`;

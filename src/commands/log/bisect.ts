@@ -3,6 +3,7 @@ import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -40,6 +41,7 @@ With --machine FILE, state is that of the machine, and text replaces key and val
   static override flags = {
     when: Flags.string({ description: 'The condition.', helpValue: 'CONDITION', required: true }),
     ...replayMachineFlag,
+    ...backupFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -47,7 +49,7 @@ With --machine FILE, state is that of the machine, and text replaces key and val
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
     const machine = await loadReplayMachine(flags.machine);
-    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requirePast(args.log, flags);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
     const result = await withThroughputBar('Replaying', async ({ update }) => {

@@ -4,6 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { optionalLogArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -44,6 +45,7 @@ writing.`;
       // Otherwise the key and the log would be read as audit logs.
       multipleNonGreedy: true,
     }),
+    ...backupFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -53,7 +55,7 @@ writing.`;
     const { key } = args;
     let hasFoundChange = false;
     const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
-    const { location, writerStatus } = await this.requireLog(logName, flags.dir);
+    const { location, writerStatus } = await this.requirePast(logName, flags);
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
@@ -64,7 +66,8 @@ writing.`;
         progress,
         secrets: masker,
       });
-      if (keyHistory.startIndex > 0n)
+      if (keyHistory.note) this.note(keyHistory.note);
+      else if (keyHistory.startIndex > 0n)
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)
         this.note(`Entries are missing before index ${keyHistory.indexAfterLastGap}. What they changed is not known.`);

@@ -4,6 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -40,6 +41,7 @@ and works while a node is writing: an unfinished write does not count as damage.
   static override flags = {
     follow: Flags.boolean({ char: 'f', description: 'Keep printing new entries until --to or Ctrl-C.' }),
     ...replayMachineFlag,
+    ...backupFlag,
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,
@@ -51,7 +53,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw createUsageError('--follow does not work with standard input or an archive.', [
         'raft log inspect -   # shows the whole log',
       ]);
-    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requirePast(args.log, flags);
     const selection = await resolveSelection(location, flags, this.note);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);

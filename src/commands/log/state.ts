@@ -1,8 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags/flags.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
@@ -13,11 +14,13 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
-import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
-import { type ReplayReadOptions, readKeyState } from '../../inspect/replay/log-replay.ts';
+import type { KeyState, KeyStateItem } from '../../inspect/replay/key-state.ts';
+import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { findKeyAt, readStateAt } from '../../inspect/source/foreign/past-state.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
+import { UnknownStateError } from '../../inspect/source/foreign/state-replay.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/systems/foreign-entry.ts';
@@ -49,6 +52,12 @@ command is read-only and works while a node is writing.`;
 
   static override flags = {
     at: createIndexOrTimeFlag('Show the state after this index or at this time. By default after the last entry.'),
+    revision: integerFlag({
+      description: 'Show the state of etcd at this revision.',
+      min: 1,
+      max: Number.MAX_SAFE_INTEGER,
+      exclusive: ['at', 'machine'],
+    }),
     prefix: Flags.string({ description: 'Show only keys with this prefix.', helpValue: 'PREFIX' }),
     value: Flags.string({
       description: 'Print only the value of this key, byte for byte.',
@@ -56,6 +65,7 @@ command is read-only and works while a node is writing.`;
       exclusive: ['prefix', 'json'],
     }),
     ...replayMachineFlag,
+    ...backupFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -66,11 +76,25 @@ command is read-only and works while a node is writing.`;
     if (machine !== undefined) return await this.#printMachineState(args.log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
     const needsValue = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
-    // A database or backup of another system, such as etcd, can be read without a replay.
+    const { at, revision } = flags;
+    // The last state in a database or backup of another system, such as etcd, can be read without a replay.
     const path = await getReadablePath(args.log);
-    const fileState = flags.at === undefined ? await readStateFileKeys(path, needsValue, args.log) : undefined;
+    const fileState =
+      (at ?? revision ?? flags.backup) !== undefined ? undefined : await readStateFileKeys(path, needsValue, args.log);
     const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
-      readKeyState(createLogSource(location), { ...options, at: flags.at, needsValue });
+      readStateAt(location, { ...options, at, revision, needsValue }).catch(
+        async (error: unknown): Promise<KeyState> => {
+          if (!(error instanceof UnknownStateError) || requestedKey === undefined) throw error;
+          const item = await findKeyAt(location, requestedKey, flags);
+          if (item === undefined)
+            throw new RaftError(
+              error.code,
+              `The value of "${requestedKey}" at that moment is not known. ${error.message}`,
+              { suggestions: error.suggestions.slice(0, -1) },
+            );
+          return { index: typeof at === 'bigint' ? at : 0n, term: 0n, items: item === null ? [] : [item] };
+        },
+      );
     const state = fileState
       ? { ...fileState, commitIndex: fileState.index }
       : await this.#replay(args.log, flags, replayKeys);
@@ -80,7 +104,14 @@ command is read-only and works while a node is writing.`;
     const masker = this.createMasker(flags);
     const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
     const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
-    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
+    const headingJson = {
+      type: 'state',
+      index,
+      term,
+      revision: state.revision,
+      keys: allItems.length,
+      committedThrough: commitIndex,
+    };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
       formatStateHeading(state, allItems.length, prefix, selectedItems.length),
     );
@@ -112,10 +143,10 @@ command is read-only and works while a node is writing.`;
 
   async #replay<State extends { readonly index: bigint; readonly note?: string | undefined }>(
     log: string,
-    { at, dir }: StateFlags,
+    { at, ...flags }: StateFlags,
     readState: (location: LogLocation, options: ReplayReadOptions) => Promise<State>,
   ) {
-    const { location, writerStatus } = await this.requireLog(log, dir);
+    const { location, writerStatus } = await this.requirePast(log, flags);
     this.note(describeTimeFlags({ at }));
     const commitIndex = await createLogSource(location).readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
@@ -146,6 +177,7 @@ command is read-only and works while a node is writing.`;
 
 interface StateFlags {
   readonly at?: bigint | Date | undefined;
+  readonly backup?: readonly string[] | undefined;
   readonly dir?: string | undefined;
   readonly prefix?: string | undefined;
   readonly value?: string | undefined;

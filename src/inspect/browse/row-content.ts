@@ -130,10 +130,12 @@ export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedE
   return { command: bytes.subarray(FRAME_HEADER_BYTES), size: header.size, crc: header.crc };
 }
 
-/** Replaces the command in the bytes of a row. `original.command` must be a view of `bytes`. */
+/** Replaces the command in the bytes of a row. A command that was built from the bytes, and is no view of them, replaces all. */
 export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacement: RowEntry): Uint8Array {
   if (original.command === replacement.command) return bytes;
   const commandOffset = original.command.byteOffset - bytes.byteOffset;
+  if (original.command.buffer !== bytes.buffer || commandOffset < 0 || commandOffset >= bytes.length)
+    return replacement.command;
   return concatBytes([
     bytes.subarray(0, commandOffset),
     replacement.command,

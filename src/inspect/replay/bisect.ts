@@ -80,7 +80,12 @@ export async function bisectLog(
   condition: Expression<ConditionVariables>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
-  const replay = await source.replay({ ...options, goal: 'changes', needsRestoredItems: true });
+  const replay = await source.replay({
+    ...options,
+    goal: 'changes',
+    needsRestoredItems: true,
+    includesSavedRevisions: true,
+  });
   // A separate copy, because the replay's own state can be a whole batch ahead of the entry under test.
   const { state, toStateKey } = createConditionState(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
@@ -106,7 +111,7 @@ export async function bisectLog(
         // Keep a key if it is unknown whether the entry deleted it.
         else if (change.isOutcomeUnknown !== true) state.delete(toStateKey(change));
       }
-      lastIndex = frame.index;
+      lastIndex = frame.index || lastIndex;
       const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
@@ -162,8 +167,8 @@ export async function bisectMachineLog(
   return { type: 'none', lastIndex, wasAlwaysTrue: wasTrue, heldBefore, gaps };
 }
 
-function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {
-  const gaps: string[] = [];
+function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps, note }: ReplayGaps): readonly string[] {
+  const gaps = note ? [note] : [];
   if (isInitialStateUnknown)
     gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
   if (indexesAfterGaps.length > 0)

@@ -9,6 +9,8 @@ import type { ChangeSink, KeyChange, ReplayReadOptions, ReplaySource } from './l
 export interface KeyHistory {
   /** The last index that was compacted away, or 0n. The history covers only later entries. */
   readonly startIndex: bigint;
+  /** See `ReplayGaps.note`. */
+  readonly note: string | undefined;
   /** The first index after the last range of missing entries; undefined if no entry is missing. */
   readonly indexAfterLastGap: bigint | undefined;
   readonly changes: AsyncIterable<KeyChange>;
@@ -32,7 +34,7 @@ export async function readKeyHistory(
   key: string,
   { secrets, ...options }: KeyHistoryOptions = {},
 ): Promise<KeyHistory> {
-  const replay = await source.replay({ ...options, goal: 'changes', key });
+  const replay = await source.replay({ ...options, goal: 'changes', key, includesSavedRevisions: true });
   const recorder = replay.createRecorder({ key, secrets });
   const pendingChanges: RecordedChange<unknown>[] = [];
   const sink: ChangeSink<unknown> = {
@@ -52,6 +54,7 @@ export async function readKeyHistory(
   }
   return {
     startIndex: replay.gaps.startIndex,
+    note: replay.gaps.note,
     indexAfterLastGap: replay.gaps.indexesAfterGaps.at(-1),
     changes: streamChanges(),
     getFinalState: () => [...replay.listItems()].find((item) => item.key === key),

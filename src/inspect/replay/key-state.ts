@@ -7,6 +7,8 @@ import type { NamespacedKey, ValueMask } from '../systems/foreign-entry.ts';
 export interface KeyState {
   readonly index: bigint;
   readonly term: bigint;
+  /** Set if the state was found by a revision of etcd. `index` is then 0 if it is not known. */
+  readonly revision?: number;
   /** The items, sorted by key. A value that the caller did not request may be only a fingerprint. */
   readonly items: Iterable<KeyStateItem>;
   readonly objects?: readonly StateObject[] | undefined;

@@ -2,6 +2,7 @@
 
 import type { Position } from '../../logfmt/frame.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
+import type { EtcdPast } from '../source/foreign/etcd-past.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import type { ReadOptions } from '../source/read-log.ts';
@@ -31,6 +32,10 @@ export interface StateRequest extends ReplayReadOptions {
   readonly goal: 'state';
   /** The index of the last entry to apply, or a time. Default: the end of the log. */
   readonly at?: bigint | Date | undefined;
+  /** For etcd: the index of the saved state to start from, or 0n for an empty state. Default: the newest possible. */
+  readonly from?: bigint;
+  /** For etcd: its sources, if they are already open. */
+  readonly past?: EtcdPast;
   /** Whether the value of a key is needed. All keys are listed regardless. */
   readonly needsValue: (key: string) => boolean;
 }
@@ -84,6 +89,8 @@ export interface ReplayGaps {
   readonly startIndex: bigint;
   /** Whether the state before the log's first entry is unknown. */
   readonly isInitialStateUnknown: boolean;
+  /** Set if older changes come from etcd's database or a backup: a sentence on how complete they are. */
+  readonly note?: string;
   /** The first index after each gap in the middle of the log, in order. */
   readonly indexesAfterGaps: readonly bigint[];
 }
@@ -102,12 +109,24 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
 /** The part of an entry's effect that all systems report. */
 export interface EntryEffect {
   readonly changes: readonly EntryChange[];
+  /** See `ForeignEffect`. */
+  readonly revision?: number | undefined;
 }
 
 /** An entry's change to one key. See `ForeignChange` for the optional fields. */
 export interface EntryChange
   extends Partial<
-    Pick<ForeignChange, 'namespace' | 'isSecret' | 'maskParts' | 'isOutcomeUnknown' | 'assumption' | 'describe'>
+    Pick<
+      ForeignChange,
+      | 'namespace'
+      | 'isSecret'
+      | 'maskParts'
+      | 'isOutcomeUnknown'
+      | 'assumption'
+      | 'describe'
+      | 'isInDeletedRange'
+      | 'revisionBefore'
+    >
   > {
   readonly key: string;
   /** The previous value; null if the key did not exist, or if the log no longer has the entry that wrote it. */

@@ -91,7 +91,7 @@ export interface LogEntry extends RawFrame {
   readonly foreign?: ForeignDetails;
 }
 
-type OptionalDetails = Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId'>>;
+type OptionalDetails = Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId' | 'earlierOffsets'>>;
 
 export class ForeignDetails {
   /** The length of the record in the file, including its header. */
@@ -102,19 +102,22 @@ export class ForeignDetails {
   readonly unmaskedBytes: number | undefined;
   /** The ID of the command that this entry is a part of, if the command is split across several entries. */
   readonly splitCommandId: bigint | undefined;
+  /** Where the entry's other records are in the same file, if it has several. */
+  readonly earlierOffsets: readonly number[] | undefined;
   readonly #decode: () => ForeignPayload;
   #payload: ForeignPayload | undefined;
 
   constructor(
     decode: () => ForeignPayload,
     recordBytes: number,
-    { crc, unmaskedBytes, splitCommandId }: OptionalDetails = {},
+    { crc, unmaskedBytes, splitCommandId, earlierOffsets }: OptionalDetails = {},
   ) {
     this.#decode = decode;
     this.recordBytes = recordBytes;
     this.crc = crc;
     this.unmaskedBytes = unmaskedBytes;
     this.splitCommandId = splitCommandId;
+    this.earlierOffsets = earlierOffsets;
   }
 
   get payload(): ForeignPayload {

@@ -128,7 +128,7 @@ export interface SavedStateSource {
  * shrinks to a fingerprint (prefix, length and CRC), which is enough for comparisons.
  */
 export function copyOrFingerprint(value: Uint8Array, needsFullValue: boolean): Uint8Array {
-  if (value.length <= RETAINED_PREFIX_BYTES || needsFullValue) return value.slice();
+  if (value.length <= RETAINED_PREFIX_BYTES || needsFullValue) return new Uint8Array(value);
   const fingerprint = Buffer.allocUnsafe(RETAINED_PREFIX_BYTES + 8);
   fingerprint.set(value.subarray(0, RETAINED_PREFIX_BYTES));
   fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);

@@ -1,30 +1,40 @@
 import { dirname } from 'node:path';
 import { TimeSlice } from '../../browse/time-slice.ts';
-import type { ChangeHistoryRequest, LogReplay, ReplayedEntry } from '../../replay/log-replay.ts';
-import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
+import type { ChangeHistoryRequest, LogReplay } from '../../replay/log-replay.ts';
+import type { ForeignEffect, ForeignReplay, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
+import { EtcdPast, isRevisionLog } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
-import { readForeignBatches } from './read.ts';
+import { beginsWithEmptyState, readForeignBatches } from './read.ts';
+import { type ChangeEntry, weaveSavedRevisions } from './saved-revisions.ts';
 import { createServerFiles } from './server-files.ts';
 
 /** Lists the key changes in a log of etcd, Consul, Nomad or Vault, from its first entry and across gaps. */
 export function openChangeReplay(
   location: LogLocation,
   format: ForeignFormat,
-  {
-    key,
-    needsValue = (name) => key === undefined || name === key,
-    needsRestoredItems = false,
-    stateBytesMax,
-    progress,
-    signal,
-  }: ChangeHistoryRequest,
+  request: ChangeHistoryRequest,
 ): LogReplay<ForeignEffect> {
-  const gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[] };
-  async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
-    const [{ path }] = location.segments;
-    const savedStates = await format.listSavedStates(createServerFiles(dirname(path), stateBytesMax));
+  const { key, needsValue = (name) => key === undefined || name === key, needsRestoredItems = false } = request;
+  const { stateBytesMax, progress, signal } = request;
+  const gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[], note: '' };
+  async function* applyAllSources(): AsyncGenerator<readonly ChangeEntry[], void> {
+    const needsPast =
+      format.system === 'etcd' && (location.backups !== undefined || !(await beginsWithEmptyState(location)));
+    if (!needsPast)
+      return yield* applyEntries(
+        await format.listSavedStates(createServerFiles(dirname(location.segments[0].path), stateBytesMax)),
+      );
+    const past = await EtcdPast.open(location, request);
+    const log = applyEntries(await past.listStarts());
+    if (request.includesSavedRevisions !== true) return yield* log;
+    const revisions = await past.describeKnownRevisions();
+    if (revisions !== '') gaps.note = `All changes are known for revisions ${revisions}. Others may be missing.`;
+    const options = { needsValue, needsRestoredItems, signal };
+    yield* weaveSavedRevisions(await past.placeFiles(), isRevisionLog(location) ? undefined : log, options);
+  }
+  async function* applyEntries(savedStates: readonly SavedStateSource[]): AsyncGenerator<readonly ChangeEntry[], void> {
     const timeSlice = new TimeSlice();
     const readSavedState = async (index: bigint) =>
       await savedStates.find((savedState) => savedState.index === index)?.read(needsValue);
@@ -37,7 +47,7 @@ export function openChangeReplay(
       startsFromNonEmptyState = isNonEmpty;
     };
     for await (const batch of readForeignBatches(location, { onInitialState, signal })) {
-      let entries: ReplayedEntry<ForeignEffect>[] = [];
+      let entries: ChangeEntry[] = [];
       timeSlice.restart();
       for (const segmentItem of batch) {
         progress?.(segmentItem);
@@ -48,7 +58,8 @@ export function openChangeReplay(
         const { frame } = item;
         const { index } = frame;
         const isFirstEntry = replay === undefined;
-        if (replay === undefined || index !== expectedIndex) {
+        const isAfterBreak = index !== expectedIndex;
+        if (replay === undefined || isAfterBreak) {
           if (isFirstEntry) gaps.startIndex = index - 1n;
           else gaps.indexesAfterGaps.push(index);
           knowsAllKeys = index === 1n && !startsFromNonEmptyState;
@@ -64,7 +75,14 @@ export function openChangeReplay(
         let effect = replay.apply(frame);
         // A Nomad job has a history under its name, but is not among all keys.
         if (key !== undefined && effect.jobChanges?.length) effect = { ...effect, changes: effect.jobChanges };
-        entries.push({ segmentItem, frame, restored: restoredItems, effect });
+        entries.push({
+          segmentItem,
+          frame,
+          restored: restoredItems,
+          effect,
+          followsGap: isAfterBreak && index > 1n,
+          isExact: knowsAllKeys,
+        });
         if (!timeSlice.isExpired) continue;
         yield entries;
         entries = [];
@@ -76,7 +94,7 @@ export function openChangeReplay(
   return {
     startPosition: { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n },
     gaps,
-    batches: applyEntries(),
+    batches: applyAllSources(),
     listItems: () => [],
     createRecorder: (options) => new ForeignRecorder(format, options),
   };

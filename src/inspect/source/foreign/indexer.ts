@@ -54,6 +54,8 @@ export class ForeignIndexer implements Indexer {
     segment: SegmentFile,
     { offset, foreign }: LogEntry,
   ): { readonly earlierParts?: readonly RecordLocation[] } {
+    if (foreign?.earlierOffsets?.length)
+      return { earlierParts: foreign.earlierOffsets.map((each) => ({ segment, offset: each })) };
     if (foreign?.splitCommandId === undefined) return {};
     const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];
     // `completeCommand` is null in every part but the last.

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from '../../../lib/bytes.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
 import { hasKeyName, type LogEntry, qualifyKey, SECRET_MASK } from '../../systems/foreign-entry.ts';
@@ -29,6 +29,9 @@ export interface ForeignKeyChange extends KeyChange {
   readonly details?: readonly string[] | undefined;
   /** The reason why the requested change was rejected; null if it was applied. */
   readonly refusal: string | null;
+  /** The exact bytes of a value that is not UTF-8. */
+  readonly beforeBase64?: string | undefined;
+  readonly afterBase64?: string | undefined;
   /** A method, so that JSON omits it. */
   getKubernetesWrite?(): ChangeDescription['kubernetesWrite'];
 }
@@ -61,7 +64,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   record({ segmentItem, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<ChangeAttempt>): void {
     const { index } = frame;
     const { key: onlyKey, secrets } = this.#options;
-    if (effect.time !== undefined) this.#times.addHint(index, effect.time);
+    if (effect.time !== undefined && index > 0n) this.#times.addHint(index, effect.time);
     if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
     const keys = onlyKey === undefined ? collectIndividualKeys(frame, effect) : listMatchingKeys(effect, onlyKey);
     for (const key of keys) {
@@ -84,7 +87,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
   toKeyChange({ index, term, op, namespace, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
     const { secrets, decodesValues = false } = this.#options;
-    const time = this.#times.estimateTime(index);
+    const time = index === 0n ? effect.time : this.#times.estimateTime(index);
     const isSecret = change?.maskParts === undefined ? this.#secretKeys.has(key) : change.isSecret === true;
     const shouldMaskValues = secrets?.isMaskingOn === true && isSecret;
     const mask = (value: Uint8Array) => secrets?.maskParts(value, change?.maskParts) ?? value;
@@ -96,8 +99,13 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       description ??= change?.describe(mask);
       return description;
     };
+    const getShownBytes = (value: Uint8Array) => (shouldMaskValues && value.length > 0 ? SECRET_MASK : mask(value));
     const formatValue = (value: Uint8Array | null | undefined) =>
-      value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : mask(value));
+      value == null ? null : decodeValue(getShownBytes(value));
+    const toBase64 = (value: Uint8Array | null | undefined) => {
+      const bytes = value && getShownBytes(value);
+      return bytes && tryDecodeUtf8(bytes) === undefined ? Buffer.from(bytes).toString('base64') : undefined;
+    };
     return {
       index: String(index),
       term: String(term),
@@ -127,6 +135,12 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
         return getDescription()?.renderDetails?.(secrets?.isMaskingOn === true);
       },
       refusal: change === undefined ? refusal : null,
+      get beforeBase64() {
+        return toBase64(change?.before);
+      },
+      get afterBase64() {
+        return toBase64(change?.after);
+      },
       get before() {
         return formatValue(change?.before);
       },

@@ -53,6 +53,17 @@ export async function* readForeignBatches(
   }
 }
 
+/** Whether the log has its first entry, and the server had no data before. Reads only the start of the log. */
+export async function beginsWithEmptyState(location: LogLocation): Promise<boolean> {
+  let hadData = false;
+  const onInitialState = (isNonEmpty: boolean) => {
+    hadData = isNonEmpty;
+  };
+  for await (const batch of readForeignBatches(location, { onInitialState }))
+    for (const { item } of batch) if (item.type === 'entry') return item.frame.index === 1n && !hadData;
+  return false;
+}
+
 async function* readInOnePass(
   location: LogLocation,
   { signal, onInitialState }: ForeignReadOptions,

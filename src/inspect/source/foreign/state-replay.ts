@@ -2,13 +2,14 @@ import { dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-replay.ts';
-import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
+import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
+import { EtcdPast, isRevisionLog } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
 import type { LastEntryEstimate } from './log-times.ts';
 import { readLogTimes } from './log-times.ts';
-import { readForeignBatches } from './read.ts';
+import { beginsWithEmptyState, readForeignBatches } from './read.ts';
 import { createServerFiles } from './server-files.ts';
 
 /**
@@ -19,11 +20,14 @@ import { createServerFiles } from './server-files.ts';
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: target, needsValue, progress }: StateRequest,
+  { at: target, from, past: openPast, needsValue, progress }: StateRequest,
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
-  const { saved, skippedIndexes } = await findSavedState(location, targetIndex, needsValue);
+  const past = openPast ?? ((await needsPast(location, targetIndex)) ? await EtcdPast.open(location) : undefined);
+  const candidates =
+    (await past?.listStarts()) ?? (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
+  const { saved, skippedIndexes } = await findSavedState(candidates, from ?? targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
   // Whether the server had data before the log's first entry, as after a restore.
@@ -31,6 +35,14 @@ export async function openStateReplay(
   const onInitialState = (isNonEmpty: boolean) => {
     startsFromNonEmptyState = isNonEmpty;
   };
+  const createError = async (firstKnownIndex: bigint | undefined) =>
+    past === undefined
+      ? createUnknownStateError(location, firstKnownIndex)
+      : await UnknownStateError.create(
+          location,
+          past,
+          `after ${targetIndex === undefined ? 'the last entry' : `index ${targetIndex}`}`,
+        );
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     let { index: appliedIndex } = start;
     for await (const batch of readForeignBatches(location, { onInitialState })) {
@@ -43,7 +55,7 @@ export async function openStateReplay(
         const isContiguous = frame.index === appliedIndex + 1n;
         // The first entry to apply must directly follow the saved state or, if there is none, an empty state.
         if (appliedIndex === start.index && (!isContiguous || (saved === undefined && startsFromNonEmptyState)))
-          throw createUnknownStateError(location, skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
+          throw await createError(skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isContiguous) throw createLogGapError(location, appliedIndex);
         appliedIndex = frame.index;
         const effect = replay.apply(frame);
@@ -63,6 +75,34 @@ export async function openStateReplay(
   };
 }
 
+/** Searching etcd's past reads each file several times, so it is skipped if the log or the database suffices. */
+async function needsPast(location: LogLocation, targetIndex: bigint | undefined): Promise<boolean> {
+  if (location.segments[0].format?.system !== 'etcd') return false;
+  if (isRevisionLog(location) || location.backups !== undefined) return true;
+  return targetIndex !== undefined && !(await beginsWithEmptyState(location));
+}
+
+/** The files of an etcd do not show its whole state at some moment. A single key may still be known. */
+export class UnknownStateError extends RaftError {
+  /** `moment` is a phrase such as `at revision 7`. */
+  static async create(location: LogLocation, past: EtcdPast, moment: string): Promise<UnknownStateError> {
+    const revisions = await past.describeKnownRevisions();
+    const firstIndex = isRevisionLog(location) ? undefined : (await past.listStarts()).at(-1)?.index;
+    const sentences = [
+      `The state ${isRevisionLog(location) && !moment.includes('revision') ? 'at that time' : moment} is not known.`,
+      revisions && `It is known for revisions ${revisions}.`,
+      firstIndex !== undefined && `The oldest known index is ${firstIndex}.`,
+      past.lacksDatabase && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
+    ];
+    const suggestions = [
+      ...(past.lacksDatabase ? ['If etcd runs, save a backup, and add it: etcdctl snapshot save FILE'] : []),
+      'Add an older backup: --backup FILE',
+      'Or ask for one key, which may be known: --value KEY',
+    ];
+    return new UnknownStateError('unsupported', sentences.filter(Boolean).join(' '), { suggestions });
+  }
+}
+
 function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEntryEstimate): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
@@ -71,12 +111,12 @@ function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEnt
 
 /** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */
 async function findSavedState(
-  { segments: [{ path, format }] }: LogLocation,
+  candidates: readonly SavedStateSource[],
   targetIndex: bigint | undefined,
   needsValue: StateRequest['needsValue'],
 ): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
-  for (const candidate of (await format?.listSavedStates(createServerFiles(dirname(path)))) ?? []) {
+  for (const candidate of candidates) {
     const isAfterTarget = targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
     const saved = isAfterTarget ? undefined : await candidate.read(needsValue);
     const index = saved?.index ?? candidate.index;
@@ -115,7 +155,7 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
 }
 
 /** Finds the last entry written by `time`. Throws `usage` if the timestamps in the log do not determine it. */
-async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
+export async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
   const { times, lastIndex } = await readLogTimes(location);
   const estimate = times.findLastEntryAt(time.getTime(), lastIndex);
   if (estimate !== undefined) return estimate;

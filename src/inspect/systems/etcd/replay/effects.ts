@@ -1,6 +1,6 @@
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
 import type { KeyStateItem } from '../../../replay/key-state.ts';
-import type { LogEntry, ValueMask } from '../../foreign-entry.ts';
+import type { ForeignMember, LogEntry, ValueMask } from '../../foreign-entry.ts';
 import {
   type ForeignChange,
   type ForeignEffect,
@@ -10,6 +10,7 @@ import {
   UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
 import { findResourcePrefix, formatEtcdId } from '../describe-entry.ts';
+import type { GuidedReplay } from '../history/guided-replay.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
 import type { KubernetesWrite } from '../kubernetes/key-audit.ts';
@@ -24,7 +25,7 @@ import { EtcdReplay } from './replay.ts';
 
 /** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
 export class EtcdEffectReplay implements ForeignReplay {
-  readonly #replay: EtcdReplay;
+  readonly #replay: EtcdReplay | GuidedReplay;
   readonly #requestOrigins = new RequestOrigins();
   readonly #clock = new EtcdClock();
   readonly #needsValue: (key: BinaryKey) => boolean;
@@ -34,7 +35,12 @@ export class EtcdEffectReplay implements ForeignReplay {
     return this.#replay.keys instanceof PartialKeyStore;
   }
 
-  constructor(replay: EtcdReplay, needsValue: (key: BinaryKey) => boolean) {
+  constructor(
+    replay: EtcdReplay | GuidedReplay,
+    needsValue: (key: BinaryKey) => boolean,
+    members: readonly ForeignMember[] = [],
+  ) {
+    for (const member of members) this.#requestOrigins.addMember(member);
     this.#replay = replay;
     this.#needsValue = needsValue;
   }
@@ -49,7 +55,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     );
   }
 
-  apply({ command, foreign }: LogEntry): ForeignEffect {
+  apply({ index, command, foreign }: LogEntry): ForeignEffect {
     const request = decodeEtcdRequest(command);
     const changedMember =
       request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
@@ -57,7 +63,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
     const { header, operation } = request;
-    const { changes, refusal, revokedLease, caveat } = this.#replay.apply(request);
+    const { changes, refusal, revokedLease, caveat } = this.#replay.apply(request, index);
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
     // The API server makes each write depend on the key's revision. A plain put of a saved object is not its write.
     const isGuarded = operation.type === 'transaction' && operation.compare[0]?.target === 'modRevision';
@@ -78,18 +84,14 @@ export class EtcdEffectReplay implements ForeignReplay {
   *listItems(): Generator<KeyStateItem> {
     for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
-      if (item === undefined) continue;
-      const { value, modRevision } = item;
-      yield {
-        key: decodeKeyText(key),
-        value,
-        revision: modRevision,
-        describe: summarizeKubernetesValue,
-        maskParts: maskKubernetesObject,
-        isSecret: isKubernetesSecret(decodeKeyText(key), value),
-      };
+      if (item !== undefined) yield toEtcdItem(decodeKeyText(key), item.value, item.modRevision);
     }
   }
+}
+
+export function toEtcdItem(key: string, value: Uint8Array, revision?: number): KeyStateItem {
+  const isSecret = isKubernetesSecret(key, value);
+  return { key, value, revision, describe: summarizeKubernetesValue, maskParts: maskKubernetesObject, isSecret };
 }
 
 /** etcd's notation for the range of all keys: both ends are a single zero byte. */

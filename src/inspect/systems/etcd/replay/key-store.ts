@@ -126,6 +126,12 @@ export class KeyStore {
     this.#items.set(key, { ...item, value });
   }
 
+  /** Undoes a change. `item` must come from this store, because its value may be a fingerprint. */
+  putBack(key: BinaryKey, item: StoredKey): void {
+    this.put(key, item.value, item.lease, item.modRevision);
+    this.#items.set(key, item);
+  }
+
   delete(key: BinaryKey): StoreChange {
     const before = this.#items.get(key);
     this.#items.delete(key);

@@ -5,7 +5,7 @@ import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 
 /** The length of a record key: the main revision (8 bytes), an underscore, and the sub-revision (8 bytes). */
-const REVISION_KEY_BYTES = 17;
+export const REVISION_KEY_BYTES = 17;
 
 const UNDERSCORE = 0x5f;
 

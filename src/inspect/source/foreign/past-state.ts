@@ -1,0 +1,96 @@
+// Finds the state of etcd at a revision, and single keys at moments whose whole state is not known.
+
+import { createUsageError, RaftError } from '../../../lib/errors.ts';
+import type { KeyState, KeyStateItem } from '../../replay/key-state.ts';
+import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
+import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
+import { createLogSource } from '../create-source.ts';
+import type { LogLocation } from '../locate.ts';
+import { EtcdPast, isRevisionLog, readPastKeys } from './etcd-past.ts';
+import { findLastEntryByTime, UnknownStateError } from './state-replay.ts';
+
+export interface StateQuery extends Omit<StateRequest, 'goal'> {
+  /** A revision of etcd, instead of `at`. */
+  readonly revision?: number | undefined;
+}
+
+/** Returns the keys of any log at an entry, a time or a revision. Errors: `usage`, `unsupported`, `damaged`. */
+export async function readStateAt(location: LogLocation, { revision, ...query }: StateQuery): Promise<KeyState> {
+  if (revision !== undefined) return await readStateAtRevision(location, revision, query);
+  if (!isRevisionLog(location)) return await readKeyState(createLogSource(location), query);
+  if (typeof query.at === 'bigint')
+    throw createUsageError(`${location.path} has revisions, but no entries of the log.`, ['Use --revision N.']);
+  const state = await readKeyState(createLogSource(location), query);
+  return { ...state, index: 0n, revision: Number(state.index) };
+}
+
+async function readStateAtRevision(location: LogLocation, revision: number, query: StateQuery): Promise<KeyState> {
+  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('Only etcd has revisions. Use --at.');
+  const past = await EtcdPast.open(location);
+  const file = past.files.findLast((each) => each.firstRevision <= revision && revision <= each.lastRevision);
+  const saved = file && (await readPastKeys(file, query.needsValue, { revision }));
+  if (saved !== undefined) return { index: 0n, term: 0n, revision, items: saved.replay.listItems() };
+  const lastRevision = past.files.at(-1)?.lastRevision ?? 0;
+  const createTooLateError = (last: number) => createUsageError(`Revision ${revision} is after the last one, ${last}.`);
+  if (isRevisionLog(location) && revision > lastRevision) throw createTooLateError(lastRevision);
+  if (isRevisionLog(location)) throw await UnknownStateError.create(location, past, `at revision ${revision}`);
+  // Replay the log from the newest file before that revision, or from its first entry.
+  const base = (await past.placeFiles()).findLast((each) => each.lastRevision < revision && each.logEnd !== undefined);
+  const replay = await createLogSource(location).replay({ ...query, goal: 'state', from: base?.index ?? 0n, past });
+  let currentRevision = base?.lastRevision ?? 1;
+  if (revision === currentRevision) return { index: 0n, term: 0n, revision, items: replay.listItems() };
+  try {
+    for await (const [entry] of replay.batches) {
+      currentRevision = entry?.effect.revision ?? currentRevision;
+      if (entry === undefined || currentRevision !== revision) continue;
+      return { index: entry.frame.index, term: entry.frame.term, revision, items: replay.listItems() };
+    }
+  } catch (error) {
+    if (!(error instanceof UnknownStateError) && !(error instanceof RaftError && error.code === 'damaged')) throw error;
+    throw await UnknownStateError.create(location, past, `at revision ${revision}`);
+  }
+  if (revision > lastRevision) throw createTooLateError(Math.max(currentRevision, lastRevision));
+  throw await UnknownStateError.create(location, past, `at revision ${revision}`);
+}
+
+/**
+ * Finds one key of etcd at a moment whose whole state is not known. Returns null if it did not exist, and undefined if
+ * the files do not prove either.
+ */
+export async function findKeyAt(
+  location: LogLocation,
+  key: string,
+  { at, revision }: Pick<StateQuery, 'at' | 'revision'>,
+): Promise<KeyStateItem | null | undefined> {
+  if (revision !== undefined) {
+    // A compaction keeps the value that each key has then, and that value dates from its revision.
+    const file = (await EtcdPast.open(location)).files.find(({ firstRevision }) => firstRevision > revision);
+    const saved = file && (await readPastKeys(file, (each) => each === key, { revision: file.firstRevision }));
+    return [...(saved?.replay.listItems() ?? [])].find((each) => each.key === key && (each.revision ?? 0) <= revision);
+  }
+  if (at === undefined || isRevisionLog(location)) return undefined;
+  return await findKeyInLog(location, key, at instanceof Date ? (await findLastEntryByTime(location, at)).index : at);
+}
+
+/** Takes the last certain change before `index`, or else what the next change or exact state shows of the past. */
+async function findKeyInLog(location: LogLocation, key: string, index: bigint) {
+  const replay = await createLogSource(location).replay({ goal: 'changes', key, needsRestoredItems: true });
+  let known: KeyStateItem | null | undefined;
+  for await (const batch of replay.batches) {
+    for (const { frame, effect, restored, followsGap } of batch) {
+      if (followsGap && frame.index > index) return undefined;
+      if (followsGap) known = undefined;
+      if (known !== undefined && frame.index > index) return known;
+      // A key that is missing in a later state may have expired with its lease, so only a value counts.
+      if (restored !== undefined) known = restored.find((item) => item.key === key);
+      if (restored !== undefined && frame.index > index) return known;
+      const change = effect.changes.findLast((each) => each.isInDeletedRange?.(key) ?? each.key === key);
+      if (change === undefined) continue;
+      const value = frame.index > index ? (change.before ?? undefined) : change.after;
+      if (frame.index > index) return value instanceof Uint8Array ? toEtcdItem(key, value) : undefined;
+      const isCertain = change.isOutcomeUnknown !== true && change.assumption === undefined;
+      known = isCertain ? (value instanceof Uint8Array ? toEtcdItem(key, value) : null) : undefined;
+    }
+  }
+  return known;
+}

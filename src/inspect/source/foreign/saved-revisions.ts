@@ -1,0 +1,96 @@
+// Weaves the revisions that only etcd's database or a backup has into the replay of its log.
+
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import type { ChangeHistoryRequest, ReplayedEntry } from '../../replay/log-replay.ts';
+import type { ForeignEffect, TimeHint } from '../../systems/foreign-replay.ts';
+import { locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
+import { readForeignBatches } from './read.ts';
+
+export interface ChangeEntry extends ReplayedEntry<ForeignEffect> {
+  /** Whether the replay knows every key at this entry. */
+  readonly isExact: boolean;
+}
+
+type Batches = AsyncIterable<readonly ChangeEntry[]>;
+
+interface WeaveOptions extends Pick<ChangeHistoryRequest, 'needsRestoredItems' | 'signal'> {
+  readonly needsValue: (key: string) => boolean;
+}
+
+/** `files` are ordered by age. Without `log`, an entry's index is its revision. */
+export async function* weaveSavedRevisions(
+  files: readonly PlacedFile[],
+  log: Batches | undefined,
+  options: WeaveOptions,
+): Batches {
+  // A file supplies its revisions up to the entry from which the log is replayed exactly.
+  const pending = files.map((file) => {
+    const { index, revision, coveredFrom } = file.anchor ?? {
+      ...file,
+      revision: file.lastRevision,
+      coveredFrom: undefined,
+    };
+    return { file, index, revision, coveredFrom };
+  });
+  pending.sort((a, b) => (log === undefined ? 0 : Number(a.index - b.index)));
+  let knownRevision = 0;
+  let exactIndex: bigint | undefined;
+  async function* supplyBefore(index: bigint | undefined): Batches {
+    for (let next = pending[0]; next !== undefined && (index === undefined || next.index < index); next = pending[0]) {
+      pending.shift();
+      if (next.revision > knownRevision && exactIndex !== next.index)
+        yield* replayRevisions(next.file, { knownRevision, lastRevision: next.revision }, log !== undefined, options);
+      knownRevision = Math.max(knownRevision, next.revision);
+      exactIndex = next.index;
+    }
+  }
+  for await (const batch of log ?? []) {
+    let entries: ChangeEntry[] = [];
+    for (const entry of batch) {
+      const { index } = entry.frame;
+      if ((pending[0]?.index ?? index) < index) {
+        yield entries;
+        entries = [];
+        yield* supplyBefore(index);
+      }
+      // The next file has the effect of this entry, and knows it better.
+      if (!entry.isExact && index >= (pending[0]?.coveredFrom ?? index + 1n)) continue;
+      entries.push(exactIndex === index - 1n && entry.followsGap ? { ...entry, followsGap: false } : entry);
+      knownRevision = entry.effect.revision ?? knownRevision;
+      exactIndex = entry.isExact ? index : undefined;
+    }
+    yield entries;
+  }
+  yield* supplyBefore(undefined);
+}
+
+async function* replayRevisions(
+  file: PlacedFile,
+  { knownRevision, lastRevision }: { readonly knownRevision: number; readonly lastRevision: number },
+  hidesIndexes: boolean,
+  { needsValue, needsRestoredItems, signal }: WeaveOptions,
+): Batches {
+  const startRevision = Math.max(knownRevision, file.firstRevision);
+  const replay = (await readPastKeys(file, needsValue, { revision: startRevision }))?.replay;
+  if (replay === undefined) return;
+  const location = locateRevisions(file.path, file.name);
+  // An entry without changes carries the state, because the file may have no later revision.
+  const frame = { offset: 0, index: hidesIndexes ? 0n : BigInt(startRevision), term: 0n, command: EMPTY_BYTES };
+  const segmentItem = { segment: location.segments[0], item: { type: 'entry', frame } } as const;
+  const restored = needsRestoredItems ? [...replay.listItems()] : undefined;
+  const followsGap = startRevision > Math.max(1, knownRevision);
+  yield [{ segmentItem, frame, effect: { changes: [] }, restored, followsGap, isExact: true }];
+  let earlierTime: TimeHint | undefined;
+  for await (const batch of readForeignBatches(location, { signal })) {
+    yield batch.flatMap(({ segment, item }) => {
+      if (item.type === 'problem' || item.frame.index <= startRevision || item.frame.index > lastRevision) return [];
+      const effect = replay.apply(item.frame);
+      if (!hidesIndexes) return { segmentItem: { segment, item }, frame: item.frame, effect, isExact: true };
+      // Without an index, the time of an entry cannot be estimated later from those of its neighbours.
+      const time = effect.time ?? earlierTime;
+      earlierTime = time && { timeMs: time.timeMs, precision: 'after' };
+      const frame = { ...item.frame, index: 0n };
+      return { segmentItem: { segment, item: { ...item, frame } }, frame, effect: { ...effect, time }, isExact: true };
+    });
+  }
+}
