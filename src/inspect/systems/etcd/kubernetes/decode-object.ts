@@ -2,8 +2,9 @@
 // `getString` and the like are protobuf field numbers.
 
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { isObjectOrArray, isRecord, type JsonObject, tryParseJson } from '../../../../lib/json.ts';
+import { isRecord, type JsonObject } from '../../../../lib/json.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { narrowInteger, parseShallowJson } from './exact-json.ts';
 import { type Field, getFields } from './field-table.ts';
 
 /** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
@@ -15,8 +16,8 @@ export const OPEN_BRACE = 0x7b;
 /** CBOR's self-describing tag, with which Kubernetes begins an object that it stores as CBOR. */
 export const CBOR_PREFIX = Uint8Array.of(0xd9, 0xd9, 0xf7);
 
-/** Deeper JSON is not decoded, because walking it could overflow the stack. No real object is nested this deeply. */
-const NESTING_DEPTH_MAX = 200;
+/** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
+export const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
 /** The end of the year 9999. A larger value is not a real timestamp. */
 const EPOCH_SECONDS_MAX = 253_402_300_799;
@@ -57,14 +58,6 @@ export function decodeEnvelope(value: Uint8Array): { apiVersion: string; kind: s
   const type = envelope.readFieldNumber() === 1 ? ProtoMessage.decode(envelope.readBytes()) : undefined;
   const body = envelope.readFieldNumber() === 2 ? envelope.readBytes() : EMPTY_BYTES;
   return type && envelope.isValid ? { apiVersion: type.getString(1), kind: type.getString(2), body } : undefined;
-}
-
-/** Returns undefined if the text is not JSON or is nested too deeply. */
-export function parseShallowJson(text: string): unknown {
-  const isShallow = (json: unknown, depth: number): boolean =>
-    !isObjectOrArray(json) || (depth > 0 && Object.values(json).every((child) => isShallow(child, depth - 1)));
-  const json = tryParseJson(text);
-  return isShallow(json, NESTING_DEPTH_MAX) ? json : undefined;
 }
 
 /** Follows the rules of Go's encoding/json. No struct in the table contains itself, so the recursion is bounded. */
@@ -136,13 +129,13 @@ const BUILT_IN_DECODERS: Readonly<Record<string, (message: ProtoMessage) => unkn
   strings: (list) => list.getStrings(1),
 };
 
-function toInteger(varint: bigint): number {
-  return Number(BigInt.asIntN(64, varint));
+function toInteger(varint: bigint): number | bigint {
+  return narrowInteger(BigInt.asIntN(64, varint));
 }
 
 function formatTime(time: ProtoMessage, fraction: string): string | null | undefined {
   if (!time.has(1)) return null;
-  const seconds = toInteger(time.getUint64(1));
+  const seconds = Number(toInteger(time.getUint64(1)));
   if (Math.abs(seconds) > EPOCH_SECONDS_MAX) return undefined;
   return new Date(seconds * 1000).toISOString().replace('.000', fraction);
 }

@@ -1,6 +1,6 @@
 // Summarizes the Kubernetes objects that are stored as etcd values, and describes how they change.
 
-import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
+import { decodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { findOwnValue, isObjectOrArray, isRecord, type JsonObject } from '../../../../lib/json.ts';
 import { pluralize } from '../../../../lib/text/pluralize.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
@@ -9,13 +9,11 @@ import {
   decodeEnvelope,
   decodeKubernetesTimeMs,
   decodeStoredObject,
+  ENCRYPTED_PREFIX,
   OPEN_BRACE,
   type StoredObject,
 } from './decode-object.ts';
 import { findItemNameField, formatJson, listDifferences } from './diff-objects.ts';
-
-/** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
-const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
 /** Returns what `kubectl get` shows, which omits `managedFields`, and the fields that have only a number. */
 function decodeShownFields(value: Uint8Array): JsonObject | undefined {

@@ -1,6 +1,7 @@
 // Lists the differences between two versions of a JSON object, with paths such as `spec.containers[web].image`.
 
 import { findOwnValue, isObjectOrArray, isRecord } from '../../../../lib/json.ts';
+import { formatExactJson } from './exact-json.ts';
 
 /** A value to compare, and the copy of it to print. They differ if secrets are masked. */
 export interface ComparedValue {
@@ -81,7 +82,7 @@ function indexItems(list: ComparedValue, nameField: string | undefined): Readonl
   for (const position of Object.keys(list.actual ?? [])) {
     const item = getChild(list, position);
     const name = nameField === undefined ? undefined : getChild(item, nameField);
-    const id = JSON.stringify((name ?? item).actual);
+    const id = formatExactJson((name ?? item).actual);
     countsById.set(id, (countsById.get(id) ?? 0) + 1);
     items.set(`${countsById.get(id)} ${id}`, { ...item, label: String(name?.shown ?? position) });
   }
@@ -102,8 +103,7 @@ function describeReplacement(before: unknown, after: unknown): string {
   if (before === after) return 'changed (masked)';
   const [oldText, newText] = [formatJson(before), formatJson(after)];
   // Only the type differs, as in "80" and 80.
-  if (oldText === newText)
-    return `${cutValue(JSON.stringify(before ?? null))} -> ${cutValue(JSON.stringify(after ?? null))}`;
+  if (oldText === newText) return `${cutValue(formatExactJson(before))} -> ${cutValue(formatExactJson(after))}`;
   let equalLength = 0;
   while (oldText[equalLength] === newText[equalLength]) equalLength++;
   const isLong = Math.max(oldText.length, newText.length) > VALUE_LENGTH_MAX;
@@ -113,7 +113,8 @@ function describeReplacement(before: unknown, after: unknown): string {
 
 /** Formats a string without quotes, unless it is empty, and anything else as JSON. */
 export function formatJson(json: unknown): string {
-  return typeof json === 'string' && json !== '' ? json : (JSON.stringify(json) ?? '(none)');
+  if (json === undefined) return '(none)';
+  return typeof json === 'string' && json !== '' ? json : formatExactJson(json);
 }
 
 function cutValue(text: string, start = 0): string {

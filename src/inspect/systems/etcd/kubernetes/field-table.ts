@@ -22,6 +22,10 @@ const METADATA_FIELD = '1:metadata:meta.k8s.io/v1.ObjectMeta';
 
 const fieldsByType = new Map<string, ReadonlyMap<number, Field>>();
 
+export function hasType(structType: string): boolean {
+  return Object.hasOwn(table.types, structType);
+}
+
 /** Returns the fields of a struct by number, in the order of Go's declaration. A kind's type is `apiVersion.Kind`. */
 export function getFields(structType: string): ReadonlyMap<number, Field> {
   const cached = fieldsByType.get(structType);

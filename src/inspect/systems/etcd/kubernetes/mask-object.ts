@@ -7,7 +7,8 @@ import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../../logfmt/replace-fields.ts';
 import { SECRET_MASK } from '../../foreign-entry.ts';
 import { isSecretValue } from '../../hashicorp/secret-values.ts';
-import { CBOR_PREFIX, decodeEnvelope, decodeStoredObject, PROTOBUF_PREFIX, parseShallowJson } from './decode-object.ts';
+import { CBOR_PREFIX, decodeEnvelope, decodeStoredObject, PROTOBUF_PREFIX } from './decode-object.ts';
+import { formatExactJson, parseShallowJson } from './exact-json.ts';
 import { getFields } from './field-table.ts';
 
 /** Matches fields such as `secretName`, which only refer to a secret. */
@@ -87,7 +88,7 @@ function maskJsonText(text: Uint8Array): Uint8Array | undefined {
 
 function maskEncodedJson(encoded: Uint8Array, json: unknown): Uint8Array {
   const masked = maskJson(json, '', '');
-  return masked === json ? encoded : encodeUtf8(JSON.stringify(masked));
+  return masked === json ? encoded : encodeUtf8(formatExactJson(masked));
 }
 
 function maskJson(json: unknown, name: string, parentName: string): unknown {
