@@ -18,9 +18,8 @@ import type { KeyState, KeyStateItem } from '../../inspect/replay/key-state.ts';
 import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
-import { findKeyAt, readStateAt } from '../../inspect/source/foreign/past-state.ts';
+import { readKeyAt, readStateAt } from '../../inspect/source/foreign/past-state.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
-import { UnknownStateError } from '../../inspect/source/foreign/state-replay.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/systems/foreign-entry.ts';
@@ -36,6 +35,7 @@ export class LogState extends LogCommand {
     prose`Replays the log, from the first entry or from a snapshot. --json prints {"type":"state",…} first, then one
 object per key; with --machine FILE, that first object has the whole state. Nomad's keys are its variables, named PATH
 or NAMESPACE/PATH; its jobs and tokens follow them, and are under "objects" in the first object.
+etcd's earlier states come from its database, its log and --backup; the exit code is 78 if they are not known.
 Entries after "committedThrough" are not known to be committed and could still be replaced. The
 command is read-only and works while a node is writing.`;
 
@@ -46,6 +46,7 @@ command is read-only and works while a node is writing.`;
     '<%= config.bin %> <%= command.id %> node1 --machine queue.js --at 1000',
     '<%= config.bin %> <%= command.id %> backup.db --prefix /registry/configmaps/',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --revision 1296 --backup backup.db --prefix /registry/deployments/ --format yaml',
   ];
 
   static override args = logArgument;
@@ -64,6 +65,11 @@ command is read-only and works while a node is writing.`;
       helpValue: 'KEY',
       exclusive: ['prefix', 'json'],
     }),
+    format: Flags.option({
+      description: 'Print the objects of Kubernetes as kubectl does.',
+      options: ['yaml'] as const,
+      exclusive: ['value', 'json', 'machine'],
+    })(),
     ...replayMachineFlag,
     ...backupFlag,
     ...secretsFlags,
@@ -75,34 +81,13 @@ command is read-only and works while a node is writing.`;
     const machine = await loadReplayMachine(flags.machine);
     if (machine !== undefined) return await this.#printMachineState(args.log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
-    const needsValue = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
-    const { at, revision } = flags;
-    // The last state in a database or backup of another system, such as etcd, can be read without a replay.
-    const path = await getReadablePath(args.log);
-    const fileState =
-      (at ?? revision ?? flags.backup) !== undefined ? undefined : await readStateFileKeys(path, needsValue, args.log);
-    const replayKeys = (location: LogLocation, options: ReplayReadOptions) =>
-      readStateAt(location, { ...options, at, revision, needsValue }).catch(
-        async (error: unknown): Promise<KeyState> => {
-          if (!(error instanceof UnknownStateError) || requestedKey === undefined) throw error;
-          const item = await findKeyAt(location, requestedKey, flags);
-          if (item === undefined)
-            throw new RaftError(
-              error.code,
-              `The value of "${requestedKey}" at that moment is not known. ${error.message}`,
-              { suggestions: error.suggestions.slice(0, -1) },
-            );
-          return { index: typeof at === 'bigint' ? at : 0n, term: 0n, items: item === null ? [] : [item] };
-        },
-      );
-    const state = fileState
-      ? { ...fileState, commitIndex: fileState.index }
-      : await this.#replay(args.log, flags, replayKeys);
+    const state = await this.#readKeys(args.log, flags);
     const { index, term, objects = [], commitIndex } = state;
     const allItems = [...state.items];
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags);
     const masker = this.createMasker(flags);
     const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
+    if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags);
     const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
     const headingJson = {
       type: 'state',
@@ -120,9 +105,32 @@ command is read-only and works while a node is writing.`;
       await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
-    if (allItems.length + objects.length === 0 && fileState?.rows?.size)
+    if (allItems.length + objects.length === 0 && state.rows?.size)
       this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(args.log)}`);
     this.warnIfSecretsShown(flags, masker);
+  }
+
+  async #readKeys(log: string, flags: StateFlags): Promise<KeyState & { readonly commitIndex: bigint }> {
+    const { at, revision, backup, prefix = '', value: key } = flags;
+    const needsValue = (each: string) => (key === undefined ? each.startsWith(prefix) : each === key);
+    // The last state in a database or backup of another system, such as etcd, can be read without a replay.
+    const isLastState = (at ?? revision ?? backup) === undefined;
+    const fileState = isLastState ? await readStateFileKeys(await getReadablePath(log), needsValue, log) : undefined;
+    if (fileState !== undefined) return { ...fileState, commitIndex: fileState.index };
+    return await this.#replay(log, flags, (location, options) => {
+      const query = { ...options, at, revision, needsValue };
+      return key === undefined ? readStateAt(location, query) : readKeyAt(location, key, query);
+    });
+  }
+
+  async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags): Promise<void> {
+    const { formatItemAsYaml } = await import('../../cli/log/state-yaml.ts');
+    const masker = this.createMasker(flags);
+    for (const item of items) {
+      const { text, warning } = formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
+      await this.write(text);
+      this.note(warning);
+    }
   }
 
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
@@ -158,7 +166,7 @@ command is read-only and works while a node is writing.`;
     return { ...state, commitIndex };
   }
 
-  async #writeValue(item: KeyStateItem, flags: { secrets?: boolean; mask: boolean }): Promise<void> {
+  async #writeValue(item: KeyStateItem, flags: StateFlags): Promise<void> {
     const { key, namespace } = item;
     const masker = this.createMasker(flags);
     if (item.isSecret === true && masker.isMaskingOn)
@@ -177,6 +185,9 @@ command is read-only and works while a node is writing.`;
 
 interface StateFlags {
   readonly at?: bigint | Date | undefined;
+  readonly revision?: number | undefined;
+  readonly secrets?: boolean;
+  readonly mask: boolean;
   readonly backup?: readonly string[] | undefined;
   readonly dir?: string | undefined;
   readonly prefix?: string | undefined;

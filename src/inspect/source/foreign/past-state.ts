@@ -7,7 +7,7 @@ import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
 import { createLogSource } from '../create-source.ts';
 import type { LogLocation } from '../locate.ts';
 import { EtcdPast, isRevisionLog, readPastKeys } from './etcd-past.ts';
-import { findLastEntryByTime, UnknownStateError } from './state-replay.ts';
+import { ASK_FOR_ONE_KEY, findLastEntryByTime, UnknownStateError } from './state-replay.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {
   /** A revision of etcd, instead of `at`. */
@@ -53,11 +53,23 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
   throw await UnknownStateError.create(location, past, `at revision ${revision}`);
 }
 
-/**
- * Finds one key of etcd at a moment whose whole state is not known. Returns null if it did not exist, and undefined if
- * the files do not prove either.
- */
-export async function findKeyAt(
+/** Like `readStateAt`. If the whole state of etcd is not known, the result has only `key`, if that is known. */
+export async function readKeyAt(location: LogLocation, key: string, query: StateQuery): Promise<KeyState> {
+  try {
+    return await readStateAt(location, query);
+  } catch (error) {
+    if (!(error instanceof UnknownStateError)) throw error;
+    const item = await findKeyAt(location, key, query);
+    const index = typeof query.at === 'bigint' ? query.at : 0n;
+    if (item !== undefined) return { index, term: 0n, items: item === null ? [] : [item] };
+    throw new RaftError(error.code, `The files do not show the value of "${key}" at that moment. ${error.message}`, {
+      suggestions: error.suggestions.filter((each) => each !== ASK_FOR_ONE_KEY),
+    });
+  }
+}
+
+/** Returns null if the key did not exist, and undefined if the files prove neither that nor a value. */
+async function findKeyAt(
   location: LogLocation,
   key: string,
   { at, revision }: Pick<StateQuery, 'at' | 'revision'>,

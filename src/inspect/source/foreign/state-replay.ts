@@ -82,6 +82,8 @@ async function needsPast(location: LogLocation, targetIndex: bigint | undefined)
   return targetIndex !== undefined && !(await beginsWithEmptyState(location));
 }
 
+export const ASK_FOR_ONE_KEY = 'Or ask for one key, which may be known: --value KEY';
+
 /** The files of an etcd do not show its whole state at some moment. A single key may still be known. */
 export class UnknownStateError extends RaftError {
   /** `moment` is a phrase such as `at revision 7`. */
@@ -97,7 +99,7 @@ export class UnknownStateError extends RaftError {
     const suggestions = [
       ...(past.lacksDatabase ? ['If etcd runs, save a backup, and add it: etcdctl snapshot save FILE'] : []),
       'Add an older backup: --backup FILE',
-      'Or ask for one key, which may be known: --value KEY',
+      ASK_FOR_ONE_KEY,
     ];
     return new UnknownStateError('unsupported', sentences.filter(Boolean).join(' '), { suggestions });
   }

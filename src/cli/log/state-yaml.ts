@@ -1,0 +1,29 @@
+// Formats the output of `raft log state --format yaml`. Load this module lazily, because `yaml` is slow to load.
+
+import type { SecretMasker } from '../../inspect/entry/secrets.ts';
+import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
+import { formatYamlDocument, toKubectlObject } from '../../inspect/systems/etcd/kubernetes/to-yaml.ts';
+import { toBytes } from '../../lib/bytes.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+
+export interface YamlDocument {
+  /** Empty if the key is left out. */
+  readonly text: string;
+  /** What the text lacks, as a sentence. */
+  readonly warning?: string;
+}
+
+/** Unless `showsMasks`, an object with secrets is left out: `kubectl apply` would store the masks as its values. */
+export function formatItemAsYaml(item: KeyStateItem, masker: SecretMasker, showsMasks: boolean): YamlDocument {
+  const key = escapeControlCharacters(item.key);
+  const value = masker.maskValue(item);
+  const isMasked = value !== item.value;
+  const result = toKubectlObject(isMasked && item.isSecret ? toBytes(item.value) : value, item.revision);
+  if (result.object === undefined) return { text: '', warning: `Left out ${key}: ${result.reason}.` };
+  if (isMasked && (item.isSecret || !showsMasks))
+    return { text: '', warning: `Left out ${key}: it contains secrets. To include it, add --secrets.` };
+  const text = `---\n${formatYamlDocument(result.object)}`;
+  if (result.unknownFields.length === 0) return { text };
+  const fields = escapeControlCharacters(result.unknownFields.join(', '));
+  return { text, warning: `The YAML of ${key} lacks fields that raft does not know: ${fields}.` };
+}
