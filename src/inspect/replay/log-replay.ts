@@ -2,7 +2,6 @@
 
 import type { Position } from '../../logfmt/frame.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
-import type { EtcdPast } from '../source/foreign/etcd-past.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import type { ReadOptions } from '../source/read-log.ts';
@@ -32,10 +31,6 @@ export interface StateRequest extends ReplayReadOptions {
   readonly goal: 'state';
   /** The index of the last entry to apply, or a time. Default: the end of the log. */
   readonly at?: bigint | Date | undefined;
-  /** For etcd: the index of the saved state to start from, or 0n for an empty state. Default: the newest possible. */
-  readonly from?: bigint;
-  /** For etcd: its sources, if they are already open. */
-  readonly past?: EtcdPast;
   /** Whether the value of a key is needed. All keys are listed regardless. */
   readonly needsValue: (key: string) => boolean;
 }

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { TimeSlice } from '../../browse/time-slice.ts';
-import type { ChangeHistoryRequest, LogReplay } from '../../replay/log-replay.ts';
+import type { ChangeHistoryRequest, LogReplay, ReplayGaps } from '../../replay/log-replay.ts';
 import type { ForeignEffect, ForeignReplay, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
@@ -10,92 +10,104 @@ import { beginsWithEmptyState, readForeignBatches } from './read.ts';
 import { type ChangeEntry, weaveSavedRevisions } from './saved-revisions.ts';
 import { createServerFiles } from './server-files.ts';
 
+type Gaps = { -readonly [Field in keyof ReplayGaps]: ReplayGaps[Field] } & { readonly indexesAfterGaps: bigint[] };
+
+interface ChangeReplay extends ChangeHistoryRequest {
+  readonly location: LogLocation;
+  readonly format: ForeignFormat;
+  readonly needsValue: (key: string) => boolean;
+  readonly gaps: Gaps;
+}
+
 /** Lists the key changes in a log of etcd, Consul, Nomad or Vault, from its first entry and across gaps. */
 export function openChangeReplay(
   location: LogLocation,
   format: ForeignFormat,
   request: ChangeHistoryRequest,
 ): LogReplay<ForeignEffect> {
-  const { key, needsValue = (name) => key === undefined || name === key, needsRestoredItems = false } = request;
-  const { stateBytesMax, progress, signal } = request;
-  const gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[], note: '' };
-  async function* applyAllSources(): AsyncGenerator<readonly ChangeEntry[], void> {
-    const needsPast =
-      format.system === 'etcd' && (location.backups !== undefined || !(await beginsWithEmptyState(location)));
-    if (!needsPast)
-      return yield* applyEntries(
-        await format.listSavedStates(createServerFiles(dirname(location.segments[0].path), stateBytesMax)),
-      );
-    const past = await EtcdPast.open(location, request);
-    const log = applyEntries(await past.listStarts());
-    if (request.includesSavedRevisions !== true) return yield* log;
-    const revisions = await past.describeKnownRevisions();
-    if (revisions !== '') gaps.note = `All changes are known for revisions ${revisions}. Others may be missing.`;
-    const options = { needsValue, needsRestoredItems, signal };
-    yield* weaveSavedRevisions(await past.placeFiles(), isRevisionLog(location) ? undefined : log, options);
-  }
-  async function* applyEntries(savedStates: readonly SavedStateSource[]): AsyncGenerator<readonly ChangeEntry[], void> {
-    const timeSlice = new TimeSlice();
-    const readSavedState = async (index: bigint) =>
-      await savedStates.find((savedState) => savedState.index === index)?.read(needsValue);
-    let replay: ForeignReplay | undefined;
-    let expectedIndex: bigint | undefined;
-    let knowsAllKeys = false;
-    // Whether the server had data before the log's first entry, as after a restore.
-    let startsFromNonEmptyState = false;
-    const onInitialState = (isNonEmpty: boolean) => {
-      startsFromNonEmptyState = isNonEmpty;
-    };
-    for await (const batch of readForeignBatches(location, { onInitialState, signal })) {
-      let entries: ChangeEntry[] = [];
-      timeSlice.restart();
-      for (const segmentItem of batch) {
-        progress?.(segmentItem);
-        const { item } = segmentItem;
-        // The effects of damaged or missing entries are unknown, so the replay restarts after them.
-        if (item.type === 'problem' && item.problem.fatal) expectedIndex = undefined;
-        if (item.type === 'problem' || item.isOverwritten === true) continue;
-        const { frame } = item;
-        const { index } = frame;
-        const isFirstEntry = replay === undefined;
-        const isAfterBreak = index !== expectedIndex;
-        if (replay === undefined || isAfterBreak) {
-          if (isFirstEntry) gaps.startIndex = index - 1n;
-          else gaps.indexesAfterGaps.push(index);
-          knowsAllKeys = index === 1n && !startsFromNonEmptyState;
-          replay = format.createReplay({ isComplete: knowsAllKeys, needsValue });
-        }
-        // If a saved state ends just before this entry, continue from that state, because it contains all keys.
-        const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
-        if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
-        const restoredItems =
-          needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
-        if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
-        expectedIndex = index + 1n;
-        let effect = replay.apply(frame);
-        // A Nomad job has a history under its name, but is not among all keys.
-        if (key !== undefined && effect.jobChanges?.length) effect = { ...effect, changes: effect.jobChanges };
-        entries.push({
-          segmentItem,
-          frame,
-          restored: restoredItems,
-          effect,
-          followsGap: isAfterBreak && index > 1n,
-          isExact: knowsAllKeys,
-        });
-        if (!timeSlice.isExpired) continue;
-        yield entries;
-        entries = [];
-        timeSlice.restart();
-      }
-      yield entries;
-    }
-  }
+  const { key, needsValue = (name) => key === undefined || name === key } = request;
+  const gaps: Gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] };
   return {
     startPosition: { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n },
     gaps,
-    batches: applyAllSources(),
+    batches: applyAllSources({ ...request, location, format, needsValue, gaps }),
     listItems: () => [],
     createRecorder: (options) => new ForeignRecorder(format, options),
   };
+}
+
+async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly ChangeEntry[], void> {
+  const { location, format, gaps, stateBytesMax, includesSavedRevisions } = options;
+  if (format.system !== 'etcd' || (location.backups === undefined && (await beginsWithEmptyState(location)))) {
+    const files = createServerFiles(dirname(location.segments[0].path), stateBytesMax);
+    return yield* applyEntries(options, await format.listSavedStates(files));
+  }
+  const past = await EtcdPast.open(location, options);
+  const log = applyEntries(options, await past.listStarts());
+  if (includesSavedRevisions !== true) return yield* log;
+  const revisions = await past.describeKnownRevisions();
+  if (revisions !== '')
+    gaps.note = `The files have every change of revisions ${revisions}. Other changes may be missing.`;
+  yield* weaveSavedRevisions(await past.placeFiles(), isRevisionLog(location) ? undefined : log, options);
+}
+
+async function* applyEntries(
+  { location, format, gaps, key, needsValue, needsRestoredItems = false, progress, signal }: ChangeReplay,
+  savedStates: readonly SavedStateSource[],
+): AsyncGenerator<readonly ChangeEntry[], void> {
+  const timeSlice = new TimeSlice();
+  const readSavedState = async (index: bigint) =>
+    await savedStates.find((savedState) => savedState.index === index)?.read(needsValue);
+  let replay: ForeignReplay | undefined;
+  let expectedIndex: bigint | undefined;
+  let knowsAllKeys = false;
+  // Whether the server had data before the log's first entry, as after a restore.
+  let startsFromNonEmptyState = false;
+  const onInitialState = (isNonEmpty: boolean) => {
+    startsFromNonEmptyState = isNonEmpty;
+  };
+  for await (const batch of readForeignBatches(location, { onInitialState, signal })) {
+    let entries: ChangeEntry[] = [];
+    timeSlice.restart();
+    for (const segmentItem of batch) {
+      progress?.(segmentItem);
+      const { item } = segmentItem;
+      // The effects of damaged or missing entries are unknown, so the replay restarts after them.
+      if (item.type === 'problem' && item.problem.fatal) expectedIndex = undefined;
+      if (item.type === 'problem' || item.isOverwritten === true) continue;
+      const { frame } = item;
+      const { index } = frame;
+      const isFirstEntry = replay === undefined;
+      const isAfterBreak = index !== expectedIndex;
+      if (replay === undefined || isAfterBreak) {
+        if (isFirstEntry) gaps.startIndex = index - 1n;
+        else gaps.indexesAfterGaps.push(index);
+        knowsAllKeys = index === 1n && !startsFromNonEmptyState;
+        replay = format.createReplay({ isComplete: knowsAllKeys, needsValue });
+      }
+      // If a saved state ends just before this entry, continue from that state, because it contains all keys.
+      const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
+      if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
+      const restoredItems =
+        needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
+      if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
+      expectedIndex = index + 1n;
+      let effect = replay.apply(frame);
+      // A Nomad job has a history under its name, but is not among all keys.
+      if (key !== undefined && effect.jobChanges?.length) effect = { ...effect, changes: effect.jobChanges };
+      entries.push({
+        segmentItem,
+        frame,
+        restored: restoredItems,
+        effect,
+        followsGap: isAfterBreak && index > 1n,
+        isExact: knowsAllKeys,
+      });
+      if (!timeSlice.isExpired) continue;
+      yield entries;
+      entries = [];
+      timeSlice.restart();
+    }
+    yield entries;
+  }
 }

@@ -3,11 +3,12 @@
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import type { KeyState, KeyStateItem } from '../../replay/key-state.ts';
 import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
+import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
 import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
 import { createLogSource } from '../create-source.ts';
 import type { LogLocation } from '../locate.ts';
 import { EtcdPast, isRevisionLog, readPastKeys } from './etcd-past.ts';
-import { ASK_FOR_ONE_KEY, findLastEntryByTime, UnknownStateError } from './state-replay.ts';
+import { ASK_FOR_ONE_KEY, findLastEntryByTime, openStateReplay, UnknownStateError } from './state-replay.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {
   /** A revision of etcd, instead of `at`. */
@@ -36,7 +37,7 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
   if (isRevisionLog(location)) throw await UnknownStateError.create(location, past, `at revision ${revision}`);
   // Replay the log from the newest file before that revision, or from its first entry.
   const base = (await past.placeFiles()).findLast((each) => each.lastRevision < revision && each.logEnd !== undefined);
-  const replay = await createLogSource(location).replay({ ...query, goal: 'state', from: base?.index ?? 0n, past });
+  const replay = await openStateReplay(location, ETCD_LOG_FORMAT, query, { past, index: base?.index ?? 0n });
   let currentRevision = base?.lastRevision ?? 1;
   if (revision === currentRevision) return { index: 0n, term: 0n, revision, items: replay.listItems() };
   try {

@@ -15,19 +15,20 @@ import { createServerFiles } from './server-files.ts';
 /**
  * Starts a replay that rebuilds the keys of etcd, Consul, Nomad or Vault as of the requested entry or time. It starts
  * from the newest saved state (a snapshot or database) at or before that entry. Reading `batches` throws
- * `unsupported` if the log's start was compacted and there is no such state.
+ * `unsupported` if the log's start was compacted and there is no such state. `base` chooses the state to start from.
  */
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: target, from, past: openPast, needsValue, progress }: StateRequest,
+  { at: target, needsValue, progress }: Omit<StateRequest, 'goal'>,
+  base?: { readonly past: EtcdPast; readonly index: bigint },
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
-  const past = openPast ?? ((await needsPast(location, targetIndex)) ? await EtcdPast.open(location) : undefined);
+  const past = base?.past ?? ((await needsPast(location, targetIndex)) ? await EtcdPast.open(location) : undefined);
   const candidates =
     (await past?.listStarts()) ?? (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
-  const { saved, skippedIndexes } = await findSavedState(candidates, from ?? targetIndex, needsValue);
+  const { saved, skippedIndexes } = await findSavedState(candidates, base?.index ?? targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
   // Whether the server had data before the log's first entry, as after a restore.
@@ -66,7 +67,7 @@ export async function openStateReplay(
   }
   return {
     startPosition: start,
-    note: estimate && describeTimeUncertainty(estimate),
+    note: estimate && describeTimeUncertainty(estimate, isRevisionLog(location) ? 'revision' : 'index'),
     gaps: { startIndex: start.index, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: applyEntries(),
     listItems: () => replay.listItems(),
@@ -105,10 +106,13 @@ export class UnknownStateError extends RaftError {
   }
 }
 
-function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEntryEstimate): string | undefined {
+function describeTimeUncertainty(
+  { index, latestPossibleIndex = index }: LastEntryEstimate,
+  unit: string,
+): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
-    : `Entries of this log have no times. Those up to index ${latestPossibleIndex} may be from before that time, too.`;
+    : `Entries of this log have no times. Those up to ${unit} ${latestPossibleIndex} may be from before that time, too.`;
 }
 
 /** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */
