@@ -26,7 +26,9 @@ export function* readAhead<T>(steps: ReadSteps<T>): ReadSteps<T> {
     chunksByOffset.set(chunkStart, chunk);
     const [oldestChunkStart = 0] = chunksByOffset.keys();
     if (chunksByOffset.size > CACHED_CHUNKS_MAX) chunksByOffset.delete(oldestChunkStart);
-    step = steps.next(chunk.subarray(position - chunkStart, position - chunkStart + length));
+    const { buffer, byteOffset, byteLength } = chunk.subarray(position - chunkStart, position - chunkStart + length);
+    // Views of a plain Uint8Array are much cheaper than those of a Buffer.
+    step = steps.next(new Uint8Array(buffer, byteOffset, byteLength));
   }
   return step.value;
 }

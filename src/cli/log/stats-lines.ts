@@ -4,6 +4,7 @@ import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/p
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { DiskUsageReport } from '../../inspect/source/log-source.ts';
+import type { KeyUsage, UsageGroup } from '../../inspect/systems/etcd/key-usage.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
@@ -124,13 +125,38 @@ function renderKeyStats(
 }
 
 /** Renders what takes up the space in a file, and how to free each part. */
-export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): string {
+export function renderSpaceReport({ file, isExact, parts, contents }: DiskUsageReport): string {
   const shown = parts.filter(({ bytes }) => bytes > 0);
   const width = Math.max(...shown.map(({ name }) => formatFactName(name).length));
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
     `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
-  return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join('\n');
+  const heading = `space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`;
+  return [heading, ...lines, ...(contents === undefined ? [] : renderKeyUsage(contents))].join('\n');
+}
+
+function renderKeyUsage({ prefixes, namespaces, keys, programs, keyBytesMissedMax }: KeyUsage): readonly string[] {
+  const totalBytes = sum(prefixes.map(({ currentBytes, oldBytes }) => currentBytes + oldBytes));
+  const formatRow = (numbers: readonly string[], label: string) =>
+    `${numbers.map((text) => text.padStart(11)).join('')}  ${label}`;
+  const renderTable = (title: string, groups: readonly UsageGroup[], unnamed = '(none)') => {
+    // If no group has a name, the table would only repeat the total.
+    if (groups.every(({ name }) => name === '')) return [];
+    const rows = groups.slice(0, SHOWN_KEYS_MAX).map(({ name, revisions, currentBytes, oldBytes }) => {
+      const share = `${Math.round((100 * (currentBytes + oldBytes)) / totalBytes)}%`;
+      const numbers = [formatBytes(currentBytes, 'binary'), formatBytes(oldBytes, 'binary'), String(revisions), share];
+      return formatRow(numbers, name === '' ? unnamed : escapeControlCharacters(name ?? '(others)'));
+    });
+    const more = groups.length > rows.length ? ['  add --json to see more'] : [];
+    return ['', formatRow(['current', 'old', 'revisions', 'share'], title), ...rows, ...more];
+  };
+  const missed = ` (up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
+  return [
+    ...renderTable('resource or key prefix', prefixes),
+    ...renderTable('namespace', namespaces),
+    ...renderTable(`key${keyBytesMissedMax === 0 ? '' : missed}`, keys),
+    ...renderTable('written by', programs, '(unknown)'),
+  ];
 }
 
 /** Renders a bar chart whose bar lengths are proportional to bytes. */

@@ -23,7 +23,8 @@ export class LogStats extends LogCommand {
 job. Bytes include the header of
 each entry. The prefix of a key ends at its first "/" or ":", and in Kubernetes after its resource. A client of etcd is a user,
 a program or node of Kubernetes, or "via" the member that took the request. The database beside the log of etcd or Vault, or a
-backup of etcd, shows what takes its space, and the command that frees it. A backup of Consul, Nomad or Vault shows its
+backup of etcd, shows what takes its space, and the command that frees it; for etcd also by resource, namespace, key and
+program. A backup of Consul, Nomad or Vault shows its
 rows by type or key prefix. The command is read-only and works while a node is
 writing.`;
 
@@ -52,7 +53,7 @@ writing.`;
     const { args, flags } = await this.parse(LogStats);
     const file = await getReadablePath(args.log);
     // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
-    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update));
+    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
     if (stateFileUsage !== undefined) {
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
@@ -73,7 +74,9 @@ writing.`;
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
       describeSelection(flags) === undefined
-        ? await withThroughputBar('Measuring', ({ update }) => createLogSource(location).measureDiskUsage(update))
+        ? await withThroughputBar('Measuring', ({ update }) =>
+            createLogSource(location).measureDiskUsage(update, flags),
+          )
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);

@@ -2,6 +2,7 @@
 
 import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
+import type { PrefixOptions } from '../report/tally.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
 import type { DatabaseDiskUsage, StartupDiagnosis, StateReport } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
@@ -61,7 +62,7 @@ export interface LogSource extends ReplaySource {
   /** Returns a function that lists the keys that an entry writes and the client that sent it. */
   createWritesExtractor(): Promise<WritesExtractor>;
   /** Measures the disk usage of the database and the log. Returns undefined if there is no database next to the log. */
-  measureDiskUsage(onProgress?: OnProgress): Promise<DiskUsageReport | undefined>;
+  measureDiskUsage(onProgress?: OnProgress, options?: PrefixOptions): Promise<DiskUsageReport | undefined>;
   /** Yields a report for each file, then returns the overall result. */
   verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome>;
   createIndexer(options?: IndexerOptions): Indexer;

@@ -4,6 +4,8 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
+import type { PrefixOptions } from '../report/tally.ts';
+import type { KeyUsage } from './etcd/key-usage.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
 import type {
   ForeignClock,
@@ -142,6 +144,8 @@ export interface DatabaseDiskUsage {
   readonly isExact: boolean;
   /** The parts, which add up to the size of the file. */
   readonly parts: readonly DiskUsagePart[];
+  /** What the keys of etcd and their old revisions belong to. */
+  readonly contents?: KeyUsage;
 }
 
 export interface DiskUsagePart {
@@ -159,7 +163,11 @@ export interface StateFormat {
   /** Checks an entire file that no process is writing. */
   check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
-  readDiskUsage(fileBytes: number, clientFlags?: string): ReadSteps<DatabaseDiskUsage | undefined>;
+  readDiskUsage(
+    fileBytes: number,
+    clientFlags?: string,
+    options?: PrefixOptions,
+  ): ReadSteps<DatabaseDiskUsage | undefined>;
   /** Returns the flags that the system's client needs on this machine. Paths are relative to the database's directory. */
   findClientFlags?(files: ServerFiles): Promise<string>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */

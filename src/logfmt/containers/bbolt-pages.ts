@@ -118,7 +118,8 @@ export function decodeBoltPage(bytes: Uint8Array, position: number): BoltPage {
   const flags = getUint32(bytes, 8) & 0xffff;
   const elementCount = getUint32(bytes, 8) >>> 16;
   if (PAGE_HEADER_BYTES + elementCount * ELEMENT_HEADER_BYTES > bytes.length) return DAMAGED_PAGE;
-  const elementOffsets = Array.from({ length: elementCount }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_HEADER_BYTES);
+  const elementOffsets: number[] = [];
+  for (let i = 0; i < elementCount; i++) elementOffsets.push(PAGE_HEADER_BYTES + i * ELEMENT_HEADER_BYTES);
   if (flags === BRANCH_FLAG) {
     const children = elementOffsets.map((elementOffset) => {
       const keyStart = elementOffset + getUint32(bytes, elementOffset);

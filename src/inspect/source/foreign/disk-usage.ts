@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
+import type { PrefixOptions } from '../../report/tally.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { DiskUsageReport } from '../log-source.ts';
@@ -13,20 +14,25 @@ import { detectStateFormat } from './state-file.ts';
 export async function measureLogAndDatabase(
   location: LogLocation,
   onProgress?: OnProgress,
+  options?: PrefixOptions,
 ): Promise<DiskUsageReport | undefined> {
   const { path, format } = location.segments[0];
   if (format === undefined) return undefined;
   const file = join(dirname(path), format.database.path);
   // Ignore errors: log statistics do not need the database.
-  const usage = await measureFile(file, format.database.format, onProgress).catch(() => undefined);
+  const usage = await measureFile(file, format.database.format, onProgress, options).catch(() => undefined);
   return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
 }
 
 /** Measures a database or backup of a system such as etcd. Undefined for other files. Errors: `damaged`. */
-export async function measureStateFile(path: string, onProgress?: OnProgress): Promise<DiskUsageReport | undefined> {
+export async function measureStateFile(
+  path: string,
+  onProgress?: OnProgress,
+  options?: PrefixOptions,
+): Promise<DiskUsageReport | undefined> {
   const format = await detectStateFormat(path);
   if (format === undefined) return undefined;
-  const usage = await measureFile(path, format, onProgress);
+  const usage = await measureFile(path, format, onProgress, options);
   if (usage !== undefined) return usage;
   throw new RaftError('damaged', `${path} is damaged.`, { suggestions: [`raft log verify ${quoteShellArg(path)}`] });
 }
@@ -35,10 +41,11 @@ async function measureFile(
   file: string,
   format: StateFormat,
   onProgress: OnProgress = () => {},
+  options?: PrefixOptions,
 ): Promise<DiskUsageReport | undefined> {
   const flags = await format.findClientFlags?.(createServerFiles(dirname(file)));
   const usage = await runFileParser(file, (bytes) =>
-    withProgress(format.readDiskUsage(bytes, flags), bytes, onProgress),
+    withProgress(format.readDiskUsage(bytes, flags, options), bytes, onProgress),
   );
   return usage && { file, ...usage };
 }

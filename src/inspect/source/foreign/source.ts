@@ -4,6 +4,7 @@ import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.
 import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexerOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
+import type { PrefixOptions } from '../../report/tally.ts';
 import type { ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
 import { type CheckedLog, type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
@@ -50,8 +51,8 @@ export class ForeignSource implements LogSource {
     return this.#format.createWritesExtractor(await this.#readSnapshotMembers());
   }
 
-  measureDiskUsage(onProgress?: OnProgress): Promise<DiskUsageReport | undefined> {
-    return measureLogAndDatabase(this.#location, onProgress);
+  measureDiskUsage(onProgress?: OnProgress, options?: PrefixOptions): Promise<DiskUsageReport | undefined> {
+    return measureLogAndDatabase(this.#location, onProgress, options);
   }
 
   async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifyOutcome> {

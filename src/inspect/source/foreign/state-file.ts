@@ -156,6 +156,10 @@ export async function readStateFileKeys(
   });
 }
 
+export async function isStateFile(path: string): Promise<boolean> {
+  return (await findStateLoader(path, () => false)) !== undefined;
+}
+
 async function findStateLoader(path: string, needsValue: (key: string) => boolean) {
   const directory = findSnapshotDirectory(path);
   if (directory !== undefined) return () => loadSnapshot('.', createServerFiles(directory), needsValue);

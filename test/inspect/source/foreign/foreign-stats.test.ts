@@ -1,10 +1,14 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { renderLogStats, renderSpaceReport } from '../../../../src/cli/log/stats-lines.ts';
 import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { measureStateFile } from '../../../../src/inspect/source/foreign/disk-usage.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { sum } from '../../../../src/lib/math.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures');
 
@@ -87,7 +91,7 @@ it('the space is that of the log and of each part of the state beside it', async
 it('a backup shows its space, and what frees it', async () => {
   const space = await measureStateFile(join(FIXTURES, 'etcd/backup.db'));
   const etcdctl = 'etcdctl --endpoints=http://127.0.0.1:43030';
-  expect(space && renderSpaceReport({ ...space, file: 'backup.db' })).toBe(
+  expect(space && renderSpaceReport({ file: 'backup.db', isExact: space.isExact, parts: space.parts })).toBe(
     [
       'space of backup.db',
       '  current keys     1.4 KiB',
@@ -97,4 +101,36 @@ it('a backup shows its space, and what frees it', async () => {
     ].join('\n'),
   );
   expect(await measureStateFile(join(FIXTURES, 'raft-boltdb/consul.db'))).toBeUndefined();
+});
+
+it('a database of etcd shows which resources, namespaces, keys and programs fill it', async () => {
+  const file = join(temporaryDirectory(), 'backup.db');
+  writeFileSync(file, brotliDecompressSync(readFileSync(join(FIXTURES, 'etcd/shop-backup.db.br'))));
+  const space = await measureStateFile(file);
+  const { prefixes = [], namespaces = [], programs = [] } = space?.contents ?? {};
+  for (const groups of [prefixes, namespaces, programs])
+    expect([sum(groups.map((each) => each.currentBytes)), sum(groups.map((each) => each.oldBytes))]).toEqual([
+      301937, 494219,
+    ]);
+  expect(namespaces.map(({ name }) => name)).toEqual([
+    'shop',
+    '',
+    'kube-system',
+    'default',
+    'kube-node-lease',
+    'kube-public',
+  ]);
+  const text = space && renderSpaceReport(space);
+  expect(text).toContain('resource or key prefix\n   32.7 KiB  100.9 KiB         59        17%  /registry/pods/\n');
+  expect(text).toContain('key\n    3.8 KiB   84.5 KiB         24        11%  /registry/deployments/shop/web\n');
+  expect(text).toContain('written by\n   58.3 KiB  256.1 KiB        232        40%  kube-controller-manager\n');
+});
+
+it('the prefixes of a database skip a leading slash, unless the user chooses a depth', async () => {
+  const listPrefixes = async (depth?: number) => {
+    const space = await measureStateFile(join(FIXTURES, 'etcd/lagging/m1/member/snap/db'), undefined, { depth });
+    return space?.contents?.prefixes.map(({ name }) => name);
+  };
+  expect(await listPrefixes()).toEqual(['/app/', '/registry/secrets/', '/bin/']);
+  expect(await listPrefixes(1)).toEqual(['/']);
 });

@@ -18,10 +18,15 @@ import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { EtcdClock, RequestOrigins } from '../request-id.ts';
 import { isKubernetesSecret } from '../secrets.ts';
-import { KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
+import { KeyStore, type StoreChange, type StoredKey, UNKNOWN_VALUE } from './key-store.ts';
 import { PartialKeyStore } from './partial-store.ts';
 import { AuthStore } from './permissions.ts';
 import { EtcdReplay } from './replay.ts';
+
+/** An item with the exact key and all that etcd stores with it. */
+export interface EtcdItem extends KeyStateItem {
+  readonly etcd?: { readonly key: BinaryKey; readonly stored: StoredKey };
+}
 
 /** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
 export class EtcdEffectReplay implements ForeignReplay {
@@ -81,10 +86,11 @@ export class EtcdEffectReplay implements ForeignReplay {
     };
   }
 
-  *listItems(): Generator<KeyStateItem> {
+  *listItems(): Generator<EtcdItem> {
     for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
-      if (item !== undefined) yield toEtcdItem(decodeKeyText(key), item.value, item.modRevision);
+      if (item !== undefined)
+        yield { ...toEtcdItem(decodeKeyText(key), item.value, item.modRevision), etcd: { key, stored: item } };
     }
   }
 }

@@ -66,6 +66,7 @@ function decodeKeyVersion(value: Uint8Array): number | undefined {
 /** Decodes the big-endian uint64 at the start of `bytes`. Returns 0 if `bytes` is missing or too short. */
 export function decodeUint64BE(bytes: Uint8Array | undefined): number {
   if (bytes === undefined || bytes.length < 8) return 0;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, 8);
-  return view.getUint32(0) * 2 ** 32 + view.getUint32(4);
+  let value = 0;
+  for (let i = 0; i < 8; i++) value = value * 256 + (bytes[i] ?? 0);
+  return value;
 }
