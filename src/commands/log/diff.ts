@@ -4,11 +4,15 @@ import { prose } from '../../cli/base-command.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLocalCluster } from '../../cli/log/find-log.ts';
+import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/report/diff.ts';
+import { diffKeys } from '../../inspect/report/key-diff.ts';
 import {
   chooseRecoverySource,
   type ExaminedLog,
@@ -23,18 +27,22 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogDiff extends LogCommand {
-  static override summary = 'Compare the logs of a cluster: where they diverge, and what is committed.';
+  static override summary = 'Compare the logs of a cluster, or the keys of two states.';
 
   static override description =
     prose`Shows where the logs diverge, which entries each of them has from there, which log is the newest, and the last
 index that is known to be committed. Data directories record what is committed; log files do not. The exit code is 65 if the logs conflict,
 because one of them must be damaged, or if damage leaves nothing to compare. It is 3 if the logs have no index in
-common. The command is read-only and works while nodes are writing.`;
+common. The command is read-only and works while nodes are writing. With --keys, it lists the keys that differ between two
+backups, members or moments (PATH@INDEX, PATH@TIME, or in etcd PATH@rev:N), and the exit code is 3 if any does. Members of one cluster are
+compared at the newest revision that both have.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 node3',
     '<%= config.bin %> <%= command.id %> ./node1 ./node2 --entries',
     '<%= config.bin %> <%= command.id %> before.log after.log --json',
+    '<%= config.bin %> <%= command.id %> --keys backup.db /var/lib/etcd',
+    '<%= config.bin %> <%= command.id %> --keys /var/lib/etcd@14:00 /var/lib/etcd --prefix /registry/deployments/',
   ];
 
   static override strict = false;
@@ -45,6 +53,13 @@ common. The command is read-only and works while nodes are writing.`;
 
   static override flags = {
     entries: Flags.boolean({ description: 'Show every entry from the first difference on.' }),
+    keys: Flags.boolean({ description: 'Compare the keys of two states instead.', exclusive: ['entries'] }),
+    prefix: Flags.string({
+      description: 'Compare only keys with this prefix.',
+      helpValue: 'PREFIX',
+      dependsOn: ['keys'],
+    }),
+    ...backupFlag,
     ...secretsFlags,
     // Older scripts may pass this flag. It is ignored, because the results hold for any number of voters.
     voters: integerFlag({ hidden: true, min: 1, max: MEMBERS_MAX }),
@@ -54,6 +69,8 @@ common. The command is read-only and works while nodes are writing.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(LogDiff);
     const names = argv.map(String);
+    if (flags.keys) return await this.#compareKeys(names, flags);
+    if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (names.length < 2 || names.length > MEMBERS_MAX)
       throw createUsageError(
         `Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`,
@@ -81,6 +98,22 @@ common. The command is read-only and works while nodes are writing.`;
     this.printResult(json, () => [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'));
     const failureCode = findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
+  }
+
+  async #compareKeys(names: readonly string[], flags: KeysFlags): Promise<void> {
+    const findLog = async (name: string) => (await this.requirePast(name, flags)).location;
+    const states = await openComparedStates(names, findLog, this.note);
+    const masker = this.createMasker(flags);
+    const counts = { added: 0, removed: 0, changed: 0, rewritten: 0 };
+    for await (const difference of diffKeys(states.sources, flags.prefix)) {
+      counts[difference.op]++;
+      if (this.jsonEnabled()) await this.writeJson(toJsonKeyDifference(difference, masker));
+      else await this.write(`${formatKeyDifference(difference, masker)}\n`);
+    }
+    const [before, after] = states.sources.map(({ position }, side) => ({ name: states.names[side], ...position }));
+    this.printResult({ type: 'summary', before, after, ...counts }, () => renderKeyDiffSummary(states, counts));
+    this.warnIfSecretsShown(flags, masker);
+    if (Object.values(counts).some((count) => count > 0)) this.exit(getExitCode('answered-no'));
   }
 
   /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged logs. */
@@ -151,6 +184,14 @@ common. The command is read-only and works while nodes are writing.`;
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
     return { logs, namesWithoutLog: [...failures.keys()] };
   }
+}
+
+interface KeysFlags {
+  readonly prefix?: string | undefined;
+  readonly backup?: readonly string[] | undefined;
+  readonly dir?: string | undefined;
+  readonly secrets?: boolean;
+  readonly mask: boolean;
 }
 
 interface FoundLogs {

@@ -1,0 +1,43 @@
+// Output of `raft log diff --keys`.
+
+import { formatCommandPreview } from '../../inspect/entry/preview.ts';
+import type { SecretMasker } from '../../inspect/entry/secrets.ts';
+import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
+import { describeKeyDifference, type KeyDifference } from '../../inspect/report/key-diff.ts';
+import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+import { toBytes } from '../../lib/bytes.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import type { ComparedStates } from './compared-states.ts';
+import { toJsonItem } from './state-lines.ts';
+
+const DESCRIPTION_CHARACTERS_MAX = 800;
+
+export function formatKeyDifference(difference: KeyDifference, masker: SecretMasker): string {
+  const key = qualifyKey(difference.after ?? difference.before ?? { key: '' });
+  const description = formatCommandPreview(
+    toBytes(describeKeyDifference(difference, masker)),
+    DESCRIPTION_CHARACTERS_MAX,
+  );
+  return `${difference.op.padEnd('rewritten'.length)}  ${escapeControlCharacters(key)}  ${description}`;
+}
+
+export function toJsonKeyDifference(difference: KeyDifference, masker: SecretMasker): object {
+  const { op, before, after } = difference;
+  const { key, namespace } = after ?? before ?? {};
+  const toJson = (item: KeyStateItem | undefined) => (item ? toJsonItem(item, masker.maskValue(item)) : null);
+  const change = describeKeyDifference(difference, masker);
+  return { type: 'difference', op, key, namespace, change, before: toJson(before), after: toJson(after) };
+}
+
+export function renderKeyDiffSummary(
+  { names, sources }: ComparedStates,
+  counts: Readonly<Record<string, number>>,
+): string {
+  const [from, to] = sources.map(({ position: { index, revision } }, side) => {
+    return `${names[side]} (${revision === undefined ? `index ${index}` : `revision ${revision}`})`;
+  });
+  const parts = Object.entries(counts).filter(([, count]) => count > 0);
+  if (parts.length === 0) return `No key differs between ${from} and ${to}.`;
+  return `\nFrom ${from} to ${to}: ${parts.map(([op, count]) => `${pluralize(count, 'key')} ${op}`).join(', ')}.`;
+}

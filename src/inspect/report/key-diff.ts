@@ -1,0 +1,84 @@
+// Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
+
+import { areBytesEqual, toBytes } from '../../lib/bytes.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
+import type { KeyStateItem } from '../replay/key-state.ts';
+import { describeObjectDiff } from '../systems/etcd/kubernetes/describe-object.ts';
+import { type BinaryKey, toBinaryKey } from '../systems/etcd/request.ts';
+import { formatStoredValue } from '../systems/foreign-replay.ts';
+import { KeyTable } from './key-table.ts';
+
+/** One side of a comparison. */
+export interface KeySource {
+  /** The last entry in the state, or else etcd's revision. It is known after `hashKeys`. */
+  position: { readonly index?: bigint; readonly revision?: number | undefined };
+  /** Visits each key with a hash of all that is compared. A later visit replaces an earlier one; 0 means deleted. */
+  hashKeys(visit: (key: BinaryKey, hash: number) => void): Promise<void>;
+  /** Returns a function for each wanted key that loads it, because all values together may not fit in memory. */
+  findKeys(isWanted: (key: BinaryKey) => boolean): Promise<ReadonlyMap<BinaryKey, () => Promise<KeyStateItem>>>;
+}
+
+export interface KeyDifference {
+  /** `rewritten` means that the value is the same, but its revisions, version or lease are not. */
+  readonly op: 'added' | 'removed' | 'changed' | 'rewritten';
+  readonly before: KeyStateItem | undefined;
+  readonly after: KeyStateItem | undefined;
+}
+
+/** Yields the keys that differ, in the order of their bytes. */
+export async function* diffKeys(
+  sources: readonly [KeySource, KeySource],
+  prefix = '',
+): AsyncGenerator<KeyDifference, void> {
+  const binaryPrefix = toBinaryKey(toBytes(prefix));
+  const isSelected = (key: BinaryKey) => key.startsWith(binaryPrefix);
+  const hashes = new KeyTable();
+  for (const [side, source] of sources.entries())
+    await source.hashKeys((key, hash) => {
+      if (isSelected(key)) hashes.getRow(key)[side] = hash;
+    });
+  const isDifferent = (key: BinaryKey) => {
+    const row = isSelected(key) ? hashes.getRow(key) : [];
+    return row[0] !== row[1];
+  };
+  const [oldKeys, newKeys] = [await sources[0].findKeys(isDifferent), await sources[1].findKeys(isDifferent)];
+  for (const key of [...oldKeys.keys(), ...[...newKeys.keys()].filter((each) => !oldKeys.has(each))].sort()) {
+    const [before, after] = [await oldKeys.get(key)?.(), await newKeys.get(key)?.()];
+    if (before === undefined || after === undefined) yield { op: before ? 'removed' : 'added', before, after };
+    else if (!areBytesEqual(toBytes(before.value), toBytes(after.value))) yield { op: 'changed', before, after };
+    else if (describeMetadataDiff(before, after) !== '') yield { op: 'rewritten', before, after };
+  }
+}
+
+/** Describes a difference in the words of `raft log blame`. */
+export function describeKeyDifference({ op, before, after }: KeyDifference, masker: SecretMasker): string {
+  const isMasked = masker.isMaskingOn && (before?.isSecret === true || after?.isSecret === true);
+  const summarize = (item: KeyStateItem | undefined) => {
+    if (item === undefined) return [];
+    const value = masker.maskValue(item);
+    return item.words ?? item.describe?.(value) ?? formatStoredValue(value);
+  };
+  const summarizeBoth = () => (isMasked ? '(masked)' : [before, after].flatMap(summarize).join(' -> '));
+  if (before === undefined || after === undefined) return summarizeBoth();
+  const metadata = describeMetadataDiff(before, after);
+  if (op === 'rewritten') return metadata;
+  const mask = (value: Uint8Array) => masker.maskParts(value, after.maskParts);
+  const objectDiff = isMasked ? undefined : describeObjectDiff(toBytes(before.value), toBytes(after.value), mask);
+  // A write changes the revision. If it is the same, one of the two values is corrupt, or from another cluster.
+  const isSameWrite = after.revision !== undefined && before.revision === after.revision;
+  return `${objectDiff ?? summarizeBoth()}${isSameWrite ? `, although both are from revision ${after.revision}` : ''}`;
+}
+
+function describeMetadataDiff(before: KeyStateItem, after: KeyStateItem): string {
+  const [oldFields, newFields] = [listMetadata(before), listMetadata(after)];
+  // A database of Vault does not record revisions.
+  const hasRevisions = before.revision !== undefined && after.revision !== undefined;
+  return Object.keys({ ...oldFields, ...newFields })
+    .filter((name) => oldFields[name] !== newFields[name] && (name !== 'revision' || hasRevisions))
+    .map((name) => `${name}: ${oldFields[name] ?? '(none)'} -> ${newFields[name] ?? '(none)'}`)
+    .join(', ');
+}
+
+export function listMetadata({ index, revision, properties }: KeyStateItem): Readonly<Record<string, unknown>> {
+  return { index, revision, ...properties };
+}
