@@ -2,17 +2,22 @@
 
 import { isRecord, type JsonObject } from '../../../../lib/json.ts';
 
+/** Matches the beta types with the same fields as in v1. The first release that serves v1 still stores the beta. */
+const SAME_AS_V1_PATTERN =
+  /^resource\.k8s\.io\/v1beta2 |\.k8s\.io\/v1beta\d (?:APIService|CSIStorageCapacity|FlowSchema|IPAddress|ServiceCIDR|VolumeAttributesClass|\w+AdmissionPolicy\w*)$/;
+
 export function convertToServedVersion(object: JsonObject): JsonObject {
-  const { apiVersion, kind, spec } = object;
+  const { apiVersion, kind, metadata, spec } = object;
+  const v1 = String(apiVersion).replace(/beta\d$/, '');
+  // A write through v1 shows that the cluster serves it.
+  const isV1Served = listRecords(Object(metadata).managedFields)?.some((entry) => entry.apiVersion === v1);
+  if (isV1Served && SAME_AS_V1_PATTERN.test(`${apiVersion} ${kind}`)) return { ...object, apiVersion: v1 };
   if (!isRecord(spec)) return object;
   if (apiVersion === 'apiextensions.k8s.io/v1beta1')
-    return { ...object, apiVersion: 'apiextensions.k8s.io/v1', spec: convertDefinitionSpec(spec) };
+    return { ...object, apiVersion: v1, spec: convertDefinitionSpec(spec) };
   if (apiVersion !== 'apps/v1' || kind !== 'StatefulSet' || !Array.isArray(spec.volumeClaimTemplates)) return object;
-  const claims = spec.volumeClaimTemplates.map((claim) => ({
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    ...claim,
-  }));
+  const type = { apiVersion: 'v1', kind: 'PersistentVolumeClaim' };
+  const claims = spec.volumeClaimTemplates.map((claim) => ({ ...type, ...claim }));
   return { ...object, spec: { ...spec, volumeClaimTemplates: claims } };
 }
 

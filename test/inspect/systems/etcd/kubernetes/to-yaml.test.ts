@@ -12,7 +12,7 @@ const FIXTURE = join(import.meta.dirname, '../../../../fixtures/kubernetes-objec
 const readFixture = (name: string) => JSON.parse(gunzipSync(readFileSync(join(FIXTURE, name))).toString());
 
 /** Values that Kubernetes 1.34 stored, in base64, each with kubectl's object. */
-const objects = { ...readFixture('objects.json.gz').objects };
+const objects = { ...readFixture('objects.json.gz').objects, ...readFixture('converted.json.gz') };
 
 const formatValue = (value: Uint8Array, revision?: number) =>
   formatYamlDocument(toKubectlObject(value, revision).object ?? {});
@@ -32,6 +32,12 @@ describe('an object as YAML', () => {
     ['text', 'not-an-object'],
   ])('does not exist for %j', (value, problem) => {
     expect(toKubectlObject(Buffer.from(value, 'latin1'))).toMatchObject({ problem });
+  });
+
+  it('stays in its beta version if nothing shows that the cluster serves v1', () => {
+    const stored = Buffer.from(objects['VolumeAttributesClass t'].value, 'base64').toString('latin1');
+    const value = Buffer.from(stored.replace('\x11storage.k8s.io/v1', '\x11storage.k8s.io/v0'), 'latin1');
+    expect(toKubectlObject(value).object?.apiVersion).toBe('storage.k8s.io/v1beta1');
   });
 
   it('names the fields that the table lacks', () => {
