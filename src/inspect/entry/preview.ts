@@ -25,10 +25,10 @@ export function formatTextPreview(text: string, charactersMax: number = PREVIEW_
   // Fast path: printable ASCII has one code unit per character and needs no escaping.
   if (/^[ -~]*$/.test(leadingPart))
     return leadingPart.length > charactersMax ? `${leadingPart.slice(0, charactersMax - 1)}…` : leadingPart;
-  const characters = Array.from(escapeControlCharacters(leadingPart));
-  return characters.length > charactersMax
-    ? `${characters.slice(0, charactersMax - 1).join('')}…`
-    : characters.join('');
+  const escaped = escapeControlCharacters(leadingPart);
+  if (escaped.length <= charactersMax) return escaped;
+  const characters = Array.from(escaped);
+  return characters.length > charactersMax ? `${characters.slice(0, charactersMax - 1).join('')}…` : escaped;
 }
 
 /** Splits a value into escaped lines for the inspector. JSON is pretty-printed. */
