@@ -4,6 +4,8 @@
  * 120x40; the emulator that reads the screen shares the machine. The log is written to a directory of its own below
  * `DIR`, or below the one for temporary files, and removed.
  *
+ * With `ETCD`, it measures that data directory instead: 100 puts of 1 MB each to a few keys of a new etcd.
+ *
  *   npm run build && npx tsx bench/inspect.ts [rounds] [entries]
  */
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
@@ -20,14 +22,17 @@ const times = new Map<string, number[]>();
 
 const directory = mkdtempSync(join(process.env.DIR ?? tmpdir(), 'raft-bench-inspect-'));
 try {
-  const log = join(directory, 'large.log');
-  writeLargeLog(log, entries);
-  damage(log);
-  for (let round = 0; round < rounds; round++) await measure(log);
+  const log = process.env.ETCD ?? join(directory, 'large.log');
+  if (process.env.ETCD === undefined) {
+    writeLargeLog(log, entries);
+    damage(log);
+    console.log(`${entries} entries, ${entries * FRAME_BYTES} bytes`);
+  }
+  for (let round = 0; round < rounds; round++) await (process.env.ETCD ? measureLargeValues : measure)(log);
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }
-console.log(`${entries} entries, ${entries * FRAME_BYTES} bytes; median (worst) of ${rounds}, node ${process.version}`);
+console.log(`median (worst) of ${rounds}, node ${process.version}`);
 for (const [what, values] of times) {
   const sorted = values.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
@@ -56,6 +61,21 @@ async function measure(log: string): Promise<void> {
     await timed('one page down', terminal, ' ', at(4_000_018));
     terminal.type('q');
     await terminal.left();
+  } finally {
+    terminal.close();
+  }
+}
+
+async function measureLargeValues(log: string): Promise<void> {
+  const terminal = new PtyTerminal(['log', 'inspect', log], { columns: 120, rows: 40 });
+  const withEffect = (index: number) =>
+    new RegExp(`>.* ${index} .* put "[\\s\\S]*── index ${index},[\\s\\S]*next \\(c\\): index`);
+  try {
+    await timed('open, until all is indexed', terminal, '', /put "[\s\S]*row 1 of \d{3}/);
+    await timed('jump to an index (:)', terminal, ':20\r', withEffect(20));
+    await timed('one row down (j)', terminal, 'j', withEffect(21));
+    await timed('jump over 70 MB (:)', terminal, ':91\r', withEffect(91));
+    await timed('one row up (k)', terminal, 'k', withEffect(90));
   } finally {
     terminal.close();
   }

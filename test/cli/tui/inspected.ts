@@ -88,7 +88,7 @@ export class Inspected {
     for (let next = this.#rows.sync(this.state); next !== undefined; next = this.#rows.sync(this.state))
       this.#reduce(next);
     while (this.#isFiltering()) await this.#news();
-    this.#content = await readScreenContent(this.state, this.#rows.rows);
+    this.#content = await readScreenContent(this.state, this.#rows.rows, this.#content);
     while (this.#isReading()) await this.#news();
     const place = findChangeJumpTarget(this.state, this.#shown().entryEffect);
     if (place !== undefined) return await this.tell({ type: 'jump-target-found', indexOrMessage: place });

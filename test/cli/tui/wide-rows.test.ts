@@ -1,4 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { createInspectorState } from '../../../src/cli/tui/inspector/inspector-state.ts';
+import { readScreenContent } from '../../../src/cli/tui/inspector/screen-content.ts';
+import { LogIndexer } from '../../../src/inspect/browse/log-indexer.ts';
+import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
@@ -42,4 +46,18 @@ it('the detail has JSON indented, unless the user wants the bytes', async () => 
   await screen.press('x');
   expect(screen.frame).toMatch(/^k:$/m);
   screen.close();
+});
+
+it('large entries are not decoded again after a key, unless the list needs more of them', async () => {
+  await using dir = await TempDir.make();
+  const command = { session: 1, sequence: 1, text: `put k ${'v'.repeat(300_000)}` };
+  const indexer = new LogIndexer(await locateLog(await dir.write('a.log', encodeFrames(entriesOf([[1, command]])))));
+  await indexer.update();
+  const state = createInspectorState({ columns: 120, rows: 40 });
+  const first = await readScreenContent(state, indexer.rows);
+  const second = await readScreenContent(state, indexer.rows, first);
+  expect(second.bytes).toBe(first.bytes);
+  expect(second.rowContents[0]).toBe(first.rowContents[0]);
+  const scrolled = await readScreenContent({ ...state, commandScrollColumns: 60 }, indexer.rows, first);
+  expect(scrolled.rowContents).toMatchObject([{ preview: expect.stringMatching(/^.{460}$/) }]);
 });

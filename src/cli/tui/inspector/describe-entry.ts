@@ -4,7 +4,12 @@
 import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { findDefinedOperation, parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTimeMs } from '../../../inspect/entry/payload.ts';
-import { parseJsonObjectOrArray, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
+import {
+  formatTextPreview,
+  parseJsonObjectOrArray,
+  renderIndentedJson,
+  renderValueLines,
+} from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
@@ -13,6 +18,9 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, line, span } from '../screen/line.ts';
+
+/** The rest of a longer text would not be visible in any terminal. */
+export const FIELD_CHARACTERS_MAX = 2_000;
 
 /** Renders an entry as labelled fields. `caller` is the client that sent it, if known. */
 export function renderEntrySummary(payload: AnyPayload, caller: string | undefined): readonly Line[] {
@@ -134,5 +142,5 @@ function formatMember({ id, url, incarnation }: Member): string {
 }
 
 function renderField(name: string, text: string): Line {
-  return [span(`${name}: `, 'kind'), span(escapeControlCharacters(text))];
+  return [span(`${name}: `, 'kind'), span(formatTextPreview(text, FIELD_CHARACTERS_MAX))];
 }

@@ -71,31 +71,45 @@ interface LazyLines {
 
 const SECRETS_MASKED_NOTE = 'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
 
+/** The selected entry is cached, because a large one is slow to decode and each keystroke redraws the pane. */
+const entryContents = new WeakMap<RowBytes, ReturnType<typeof decodeEntryContent>>();
+
+function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: boolean) {
+  const unmaskedEntry = decodeRowEntry(rowBytes);
+  if (unmaskedEntry === undefined) return undefined;
+  const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, rowBytes.row.segment);
+  const payload = decodeEntryPayload(entry);
+  const summary = renderEntrySummary(payload, findEntryCaller(entry));
+  const format: DetailFormat = shouldShowAsText(payload) ? 'text' : 'hex';
+  return { unmaskedEntry, entry, summary, format, text: renderEntryText(payload) };
+}
+
 function buildEntryDetail(
   row: IndexedEntry,
-  { bytes, earlierRecords = [] }: RowBytes,
+  rowBytes: RowBytes,
   entryEffect: EntryEffect | undefined,
   { chosenFormat, areSecretsMasked, pattern }: InspectorState,
   columns: number,
 ): DetailContent {
-  const unmaskedEntry = decodeRowEntry({ row, bytes, earlierRecords });
-  if (unmaskedEntry === undefined) {
+  const { bytes } = rowBytes;
+  const content = entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked);
+  entryContents.set(rowBytes, content);
+  if (content === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes'), format: 'hex' };
   }
-  const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, row.segment);
-  const payload = decodeEntryPayload(entry);
+  const { unmaskedEntry, entry } = content;
   const isNative = entry.foreign === undefined;
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const maskedNote = entry === unmaskedEntry ? [] : wrapToLines(SECRETS_MASKED_NOTE, columns, 'note');
   const effectLines = renderEntryEffect(entryEffect, columns);
-  const payloadSummary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
+  const payloadSummary = highlightMatches(content.summary, pattern);
   const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
   const valueDiff = highlightMatches(effectLines.diffLines, pattern);
-  const format = chosenFormat ?? (shouldShowAsText(payload) ? 'text' : 'hex');
+  const format = chosenFormat ?? content.format;
   if (format === 'text') {
     // The text is what the user came to read, so the metadata goes below it.
-    const text = renderEntryText(payload).flatMap((each) => splitAtWidth(each, columns));
+    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
     const footer = [...maskedNote, ...payloadSummary, ...recordFields];
     return { headerLines: [...effectSummary, ...valueDiff], body: createTextBody(text, footer, pattern), format };
   }

@@ -64,7 +64,9 @@ type TruncatableLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
-  #payloadCache: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
+  #writes:
+    | { readonly bytes: RowBytes; readonly operations: readonly KeyOperation[]; readonly mayBeRetry: boolean }
+    | undefined;
 
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
@@ -85,8 +87,7 @@ export class EntryEffectLoader {
     if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
     const row = findRow(this.#log, state.cursor);
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
-    const payload = this.#decodePayload(bytes);
-    const operations = payload === undefined ? [] : listKeyOperations(payload);
+    const { operations, mayBeRetry } = this.#decodeWrites(bytes);
     // The user presses `o` to cycle through the keys that the entry writes. `storeKeyPosition` counts the presses.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
@@ -94,7 +95,7 @@ export class EntryEffectLoader {
       operation,
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
-      mayBeRetry: payload?.kind === 'session',
+      mayBeRetry,
       history: this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex()),
     };
   }
@@ -116,15 +117,20 @@ export class EntryEffectLoader {
     this.#historyLoader.cancelQuery();
   }
 
-  #decodePayload(bytes: RowBytes): AnyPayload | undefined {
+  #decodeWrites(bytes: RowBytes) {
     const { row } = bytes;
-    if (this.#payloadCache?.bytes !== bytes) {
+    if (this.#writes?.bytes !== bytes) {
       // An overwritten entry was never applied.
       const isCurrentEntry = row.type === 'entry' && row.isOverwritten !== true;
       const entry = isCurrentEntry ? decodeRowEntry({ ...bytes, row }) : undefined;
-      this.#payloadCache = { bytes, payload: entry && decodeEntryPayload(entry) };
+      const payload = entry && decodeEntryPayload(entry);
+      this.#writes = {
+        bytes,
+        operations: payload ? listKeyOperations(payload) : [],
+        mayBeRetry: payload?.kind === 'session',
+      };
     }
-    return this.#payloadCache.payload;
+    return this.#writes;
   }
 }
 
@@ -135,7 +141,7 @@ export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] 
     const writes = payload.changes.filter(
       ({ isInDeletedRange, isRead }) => isInDeletedRange === undefined && isRead !== true,
     );
-    return [...new Map(writes.map((write) => [qualifyKey(write), { ...write, key: qualifyKey(write) }])).values()];
+    return [...new Map(writes.map((write) => [qualifyKey(write), { key: qualifyKey(write), op: write.op }])).values()];
   }
   const command = parseKvPayload(payload);
   return command !== null && 'key' in command && command.op !== 'get'

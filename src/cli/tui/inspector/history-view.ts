@@ -1,7 +1,7 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
 // Letters in parentheses, such as `(o)`, are keyboard shortcuts.
 
-import { renderValueLines } from '../../../inspect/entry/preview.ts';
+import { formatTextPreview, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
@@ -11,7 +11,8 @@ import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans, wrapToLines } from '../screen/line.ts';
 import { measureText, truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
-import type { EntryEffect } from './history-loader.ts';
+import { FIELD_CHARACTERS_MAX } from './describe-entry.ts';
+import type { EntryEffect, KeyOperation } from './history-loader.ts';
 
 const LOADING_TEXT = 'reading the log…';
 
@@ -42,13 +43,16 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
     // The key's history has been loaded.
     case 'changes': {
       const { change } = history;
-      const summary = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
+      const { summary, diff } =
+        change === undefined ? { summary: describeNoChange(entryEffect), diff: [] } : describeChange(operation, change);
       const tookEffect = change !== undefined && change.refusal == null;
-      const wrappedSummary = wrapAndTruncate(escapeControlCharacters(summary), columns);
+      const wrappedSummary = wrapAndTruncate(summary, columns);
       const styledSummary = wrappedSummary.map((text) => line(text, tookEffect ? 'bold' : 'note'));
+      // A diff of at most one removed and one added line would only repeat the summary.
+      const isRepetition = diff.length <= 2 && measureText(summary) <= columns && change?.after !== null;
       return {
         summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns)],
-        diffLines: change === undefined ? [] : renderValueDiff(change, measureText(summary) <= columns),
+        diffLines: isRepetition ? [] : renderDiffHunks(diff),
       };
     }
     default:
@@ -114,19 +118,21 @@ function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined
   return intervalMs < 1_000 ? '<1 s' : `~${formatDuration(intervalMs, 'compact')}`;
 }
 
-/** Diffs are cached, because long values are slow to compare and each keystroke redraws the pane. */
-const diffCache = new WeakMap<KeyChange, readonly DiffLine[]>();
+/** Descriptions are cached, because long values are slow to decode and compare, and each keystroke redraws the pane. */
+const descriptions = new WeakMap<KeyOperation, { readonly summary: string; readonly diff: readonly DiffLine[] }>();
 
-/** Renders a diff of the old and the new value, unless the summary or the entry already shows the change. */
-function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Line[] {
-  const { op, before, after } = change;
+function describeChange(operation: KeyOperation, change: KeyChange) {
+  const description = descriptions.get(operation) ?? {
+    summary: formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX),
+    diff: computeValueDiff(change),
+  };
+  descriptions.set(operation, description);
+  return description;
+}
+
+function computeValueDiff({ op, before, after }: KeyChange): readonly DiffLine[] {
   if (op === 'unknown' || before === null || before === after) return [];
-  const lines =
-    diffCache.get(change) ?? computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
-  diffCache.set(change, lines);
-  // A diff of at most one removed and one added line would only repeat the summary.
-  if (after !== null && fitsInSummary && lines.length <= 2) return [];
-  return renderDiffHunks(lines);
+  return computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
 }
 
 const DIFF_APPEARANCE: Readonly<Record<DiffLine['kind'], readonly [sign: string, style: Style]>> = {

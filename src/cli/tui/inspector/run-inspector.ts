@@ -189,7 +189,7 @@ class Inspector {
       let lastReadState: InspectorState | undefined;
       while (lastReadState !== this.#state && !this.#abortController.signal.aborted) {
         lastReadState = this.#state;
-        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows);
+        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows, this.#screenContent);
       }
     } catch (error) {
       this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   ROW_PREVIEW_CHARACTERS_MAX,
   type RowBytes,
@@ -9,33 +10,43 @@ import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
+import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
-import { findRow } from './list-view.ts';
+import { findRow, isSameRow } from './list-view.ts';
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
   readonly rowContents: readonly RowContent[];
+  /** The length to which the previews in `rowContents` were cut. */
+  readonly previewLength?: number;
   /** The raw bytes of the selected row; undefined if they were not read. */
   readonly bytes: RowBytes | undefined;
 }
 
-/** Reads the parts of the log that the screen shows. Errors: `not-permitted`, `disk-failed`. */
-export async function readScreenContent(state: InspectorState, log: RowLookup): Promise<ScreenContent> {
+/** Reads what the screen shows, but takes large entries from the `last` one. Errors: `not-permitted`, `disk-failed`. */
+export async function readScreenContent(
+  state: InspectorState,
+  log: RowLookup,
+  last?: ScreenContent,
+): Promise<ScreenContent> {
   const { listRows, detailRows } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.listTop));
   const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
   // A jump to a key's next or previous change reads the key from the selected entry, even without a detail pane.
   const needsBytes = detailRows > 0 || hasPendingKeyChangeJump(state);
   const selectedRow = needsBytes ? findRow(log, state.cursor) : undefined;
-  return {
-    rowContents: await readRowContents(
-      rows,
-      new SecretMasker(state.areSecretsMasked),
-      ROW_PREVIEW_CHARACTERS_MAX + state.commandScrollColumns,
-    ),
-    bytes: selectedRow === undefined ? undefined : await readRowBytes(selectedRow),
-  };
+  const previewLength = ROW_PREVIEW_CHARACTERS_MAX + state.commandScrollColumns;
+  const kept = (last?.previewLength === previewLength ? last.rowContents : []).filter(
+    (content) =>
+      content.type === 'entry' && content.size > EXCERPT_BYTES_MAX && rows.some((row) => isSameRow(row, content.row)),
+  );
+  const unread = rows.filter((row) => !kept.some((content) => isSameRow(row, content.row)));
+  const added = await readRowContents(unread, new SecretMasker(state.areSecretsMasked), previewLength);
+  const bytes = selectedRow === undefined ? undefined : await readRowBytes(selectedRow);
+  // The views cache what they derive from the selected row by the identity of `bytes`.
+  const isUnchanged = isDeepStrictEqual(bytes, last?.bytes);
+  return { rowContents: [...kept, ...added], previewLength, bytes: isUnchanged ? last?.bytes : bytes };
 }
 
 /** The data that the inspector draws, besides its own state. */

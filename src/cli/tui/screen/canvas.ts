@@ -45,9 +45,11 @@ export class Canvas {
 
   draw(lines: readonly Line[]): void {
     if (this.#isClosed) return;
+    const previousText = this.#frameLines.join('\n');
     this.#frameLines = lines.map(this.#hasColor ? toAnsiText : toPlainText);
     if (this.#inkRenderer === undefined) this.#screen.paint(this.#frameLines);
-    else this.#notifyInk();
+    // Ink lays out the whole screen again, even if nothing has changed.
+    else if (this.#frameLines.join('\n') !== previousText) this.#notifyInk();
   }
 
   /** Loads Ink for all later drawing. If that fails (`--jitless` disables WebAssembly), direct drawing continues. */
