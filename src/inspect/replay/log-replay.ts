@@ -47,6 +47,8 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
    * unless there is no log at all: the index is then the revision.
    */
   readonly includesSavedRevisions?: boolean;
+  /** For etcd: whether to list the changes of the other keys too. Their values may be fingerprints. */
+  readonly includesAllKeys?: boolean;
   /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a snapshot or database. */
   readonly needsRestoredItems?: boolean;
   /** A foreign database or snapshot that is larger than this makes the replay fail with `too-large`. */

@@ -100,7 +100,8 @@ export function isValueNeeded(item: NamespacedKey, { needsValue }: ForeignReplay
 
 /** Rebuilds the state of a server from its log. */
 export interface ForeignReplay {
-  apply(entry: LogEntry): ForeignEffect;
+  /** For `includesAllKeys`, see `ChangeHistoryRequest`. */
+  apply(entry: LogEntry, includesAllKeys?: boolean): ForeignEffect;
   /** Lists the current keys and their values, sorted by key. */
   listItems(): Iterable<KeyStateItem>;
   listObjects?(): readonly StateObject[];

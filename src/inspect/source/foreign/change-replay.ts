@@ -52,9 +52,10 @@ async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly 
 }
 
 async function* applyEntries(
-  { location, format, gaps, key, needsValue, needsRestoredItems = false, progress, signal }: ChangeReplay,
+  options: ChangeReplay,
   savedStates: readonly SavedStateSource[],
 ): AsyncGenerator<readonly ChangeEntry[], void> {
+  const { location, format, gaps, key, needsValue, needsRestoredItems = false, progress, signal } = options;
   const timeSlice = new TimeSlice();
   const readSavedState = async (index: bigint) =>
     await savedStates.find((savedState) => savedState.index === index)?.read(needsValue);
@@ -92,7 +93,7 @@ async function* applyEntries(
         needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
       if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
       expectedIndex = index + 1n;
-      let effect = replay.apply(frame);
+      let effect = replay.apply(frame, options.includesAllKeys);
       // A Nomad job has a history under its name, but is not among all keys.
       if (key !== undefined && effect.jobChanges?.length) effect = { ...effect, changes: effect.jobChanges };
       entries.push({

@@ -13,7 +13,7 @@ export interface ChangeEntry extends ReplayedEntry<ForeignEffect> {
 
 type Batches = AsyncIterable<readonly ChangeEntry[]>;
 
-interface WeaveOptions extends Pick<ChangeHistoryRequest, 'needsRestoredItems' | 'signal'> {
+interface WeaveOptions extends Pick<ChangeHistoryRequest, 'needsRestoredItems' | 'includesAllKeys' | 'signal'> {
   readonly needsValue: (key: string) => boolean;
 }
 
@@ -68,7 +68,7 @@ async function* replayRevisions(
   file: PlacedFile,
   { knownRevision, lastRevision }: { readonly knownRevision: number; readonly lastRevision: number },
   hidesIndexes: boolean,
-  { needsValue, needsRestoredItems, signal }: WeaveOptions,
+  { needsValue, needsRestoredItems, includesAllKeys, signal }: WeaveOptions,
 ): Batches {
   const startRevision = Math.max(knownRevision, file.firstRevision);
   const replay = (await readPastKeys(file, needsValue, { revision: startRevision }))?.replay;
@@ -84,7 +84,7 @@ async function* replayRevisions(
   for await (const batch of readForeignBatches(location, { signal })) {
     yield batch.flatMap(({ segment, item }) => {
       if (item.type === 'problem' || item.frame.index <= startRevision || item.frame.index > lastRevision) return [];
-      const effect = replay.apply(item.frame);
+      const effect = replay.apply(item.frame, includesAllKeys);
       if (!hidesIndexes) return { segmentItem: { segment, item }, frame: item.frame, effect, isExact: true };
       // Without an index, the time of an entry cannot be estimated later from those of its neighbours.
       const time = effect.time ?? earlierTime;

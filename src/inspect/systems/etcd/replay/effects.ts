@@ -60,7 +60,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     );
   }
 
-  apply({ index, command, foreign }: LogEntry): ForeignEffect {
+  apply({ index, command, foreign }: LogEntry, includesAllKeys = false): ForeignEffect {
     const request = decodeEtcdRequest(command);
     const changedMember =
       request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
@@ -76,7 +76,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     return {
       // Keep every range delete (a change with `coversKey`), because it may remove a key whose value is needed.
       changes: changes
-        .filter(({ key, coversKey }) => coversKey !== undefined || this.#needsValue(key))
+        .filter(({ key, coversKey }) => includesAllKeys || coversKey !== undefined || this.#needsValue(key))
         .map((change) => toForeignChange(change, { reasonSuffix, caveat, isGuarded })),
       revision: changes.length === 0 || this.#isLogStartMissing ? undefined : this.#replay.keys.revision,
       refusal,

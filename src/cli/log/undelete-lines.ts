@@ -1,0 +1,83 @@
+// The output of `raft log undelete`.
+
+import type { Deletion, DeletionHistory } from '../../inspect/undelete/deletions.ts';
+import { formatObjectName } from '../../inspect/undelete/object-key.ts';
+import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
+import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/undelete/remarks.ts';
+import { isNoise, readObject } from '../../inspect/undelete/stored-object.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { formatEntryTime } from './log-lines.ts';
+
+function formatName({ key, object, value }: Deletion): string {
+  if (object === undefined) return key;
+  return `${String(readObject(value).object?.kind ?? object.resource).toLowerCase()} ${formatObjectName(object)}`;
+}
+
+/** Lists the deletions in the order in which they began. `groups` counts a namespace's objects instead. */
+export function* listDeletions(selected: readonly Deletion[], { times, existing }: DeletionHistory, groups: boolean) {
+  const shown = selected.filter((each) => !isNoise(each)).sort((a, b) => a.start.latest - b.start.latest);
+  const contents = new Map(shown.map((each) => [each, [] as Deletion[]]));
+  for (const deletion of shown) if (deletion.container) contents.get(deletion.container)?.push(deletion);
+  for (const [deletion, members] of contents) {
+    const { key, object, start, container } = deletion;
+    if (groups && container !== undefined && contents.has(container)) continue;
+    const hint = times.estimateTime(BigInt(start.earliest));
+    const timeMs = start.timeMs ?? hint?.timeMs;
+    const precision = start.earliest < start.latest ? 'after' : hint?.precision;
+    const json = {
+      type: 'deletion',
+      key,
+      resource: object?.resource ?? null,
+      namespace: object?.namespace ?? null,
+      name: object?.name ?? null,
+      time: timeMs === undefined ? null : formatUtcTime(timeMs),
+      timeIs: timeMs === undefined ? null : start.timeMs === undefined ? precision : 'about',
+      deletedWith: container?.key ?? null,
+      isTerminating: !Number.isFinite(deletion.end),
+      existsAgain: existing.has(key),
+      isValueKnown: deletion.isValueKnown,
+      isPossiblyOutdated: deletion.isPossiblyOutdated,
+    };
+    const countMembers = (test: (member: Deletion) => boolean, text: string) =>
+      members.some(test) && `${members.filter(test).length} ${text}`;
+    const marks = [
+      members.length > 0 && `with ${pluralize(members.length, 'object')}`,
+      countMembers((each) => each.isPossiblyOutdated, 'possibly outdated') ||
+        (json.isPossiblyOutdated && 'possibly outdated'),
+      countMembers((each) => !each.isValueKnown, 'with unknown values') || (!json.isValueKnown && 'value unknown'),
+      json.isTerminating && 'still terminating',
+      json.existsAgain && 'exists again',
+    ];
+    const time = json.time === null ? 'unknown' : formatEntryTime(json.time, json.timeIs ?? undefined);
+    yield { json, line: formatColumns(time, [formatName(deletion), ...marks].filter(Boolean).join(', ')) };
+  }
+}
+
+export function formatColumns(time: string, what: string): string {
+  return `${time.padEnd(20)}  ${escapeControlCharacters(what)}`;
+}
+
+const NAMES_MAX = 3;
+
+export function renderPlan({ format, written, remarks, files, commands }: UndeletePlan): string {
+  const lines = Object.entries(REMARKS).flatMap(([code, text]) => {
+    const deletions = remarks.get(code as Remark) ?? [];
+    const rest = deletions.length > NAMES_MAX ? [`and ${deletions.length - NAMES_MAX} more`] : [];
+    const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
+    const [heading = '', ...advice] = text.split('\n');
+    return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
+  });
+  if (files.length > 0) {
+    const count = pluralize(written.length, format === 'kubectl' ? 'object' : 'key');
+    lines.unshift(`Wrote ${count} to ${files.map(({ path }) => path).join(' and ')}.`, '');
+    lines.push(
+      ...GENERAL_REMARKS[format],
+      '',
+      'To bring them back, run:',
+      ...commands.map((command) => `  ${command}`),
+    );
+  }
+  return lines.map(escapeControlCharacters).join('\n');
+}

@@ -1,0 +1,106 @@
+import { rm } from 'node:fs/promises';
+import * as Flags from '@oclif/core/flags';
+import { prose } from '../../cli/base-command.ts';
+import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts';
+import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { LogCommand } from '../../cli/log/log-command.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
+import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { createWriteError } from '../../lib/fs-errors.ts';
+import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
+
+export class LogUndelete extends LogCommand {
+  static override summary = 'List what was deleted from etcd or Kubernetes, and write a file that brings it back.';
+
+  static override description =
+    prose`Reads the log, the old revisions in the database, and backups. The list omits events, leases, and objects that
+controllers create again. --output writes each chosen object as it was before its deletion began, and prints the
+kubectl commands that bring it back. Keys that you choose by name or --prefix are written for etcdctl txn. The exit code
+is 3 if there is nothing to list or write. The command changes neither the data nor the cluster.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --since 14:00',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --namespace shop --secrets --output shop.yaml',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd deployment/api --backup backup.db --output api.yaml',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --prefix config/ --output config.txn',
+  ];
+
+  static override strict = false;
+
+  static override args = {
+    log: requiredArgument('A data directory of etcd, or a backup.'),
+    names: optionalArgument('Only these objects, such as deployment/api or configmaps, or these keys.'),
+  };
+
+  static override flags = {
+    namespace: Flags.string({ char: 'n', description: 'Only this namespace and its objects.', helpValue: 'NAME' }),
+    prefix: Flags.string({ description: 'Only keys with this prefix.', helpValue: 'PREFIX' }),
+    since: createTimeFlag('Only deletions since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
+    until: createTimeFlag('Only deletions until this time.', { isEnd: true }),
+    output: Flags.string({
+      char: 'o',
+      description: 'Write to this new file (mode 0600).',
+      helpValue: 'FILE',
+    }),
+    secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets.' }),
+    ...backupFlag,
+  };
+
+  async run(): Promise<void> {
+    const { args, argv, flags } = await this.parse(LogUndelete);
+    const { namespace, prefix, since, until, output } = flags;
+    const request = { ...flags, names: argv.slice(1).map(String) };
+    const isChosen = request.names.length > 0 || (namespace ?? prefix) !== undefined;
+    if (output !== undefined && !isChosen && since === undefined)
+      throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
+    if (output === '-') throw createUsageError('--output needs the name of a file.');
+    const { location } = await this.requirePast(args.log, flags);
+    const source = createLogSource(location);
+    if (source.system !== 'etcd') throw new RaftError('unsupported', `${args.log} is not data of etcd.`);
+    this.note(describeTimeFlags({ since, until }));
+    const { readSelected } = await import('../../inspect/undelete/select.ts');
+    const { planUndelete } = await import('../../inspect/undelete/plan.ts');
+    const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
+    const { history, selected } = await withThroughputBar('Replaying', async ({ update }) =>
+      readSelected(source, request, { progress: await createLogProgress(location, update) }),
+    );
+    this.note(history.note);
+    if (output === undefined || selected.length === 0) {
+      const rows = [...listDeletions(selected, history, !isChosen && !this.jsonEnabled())];
+      if (rows.length > 0 && !this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
+      for (const { json, line } of rows) await this.writeResult(json, () => line);
+      if (rows.length > 0) return;
+      throw new RaftError('answered-no', `The known history of ${args.log} has no such deletion.`, {
+        suggestions: ['To look further back, add a backup from before the deletion: --backup FILE'],
+      });
+    }
+    const plan = planUndelete(history, selected, { ...request, output });
+    await writeFiles(plan);
+    this.printResult(toJsonPlan(plan), () => renderPlan(plan));
+    if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
+  }
+}
+
+/** Writes all files or none, so that the command can be repeated. */
+async function writeFiles({ files }: UndeletePlan): Promise<void> {
+  for (const [i, { path, chunks }] of files.entries())
+    await writeFileAtomic(path, chunks, { mode: 0o600 }).catch(async (cause: unknown) => {
+      for (const written of files.slice(0, i)) await rm(written.path);
+      throw createWriteError(path, cause);
+    });
+}
+
+function toJsonPlan({ format, files, commands, written, remarks }: UndeletePlan) {
+  return {
+    type: 'undelete',
+    format,
+    files: files.map(({ path }) => path),
+    commands,
+    written: written.map(({ key }) => key),
+    remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
+  };
+}

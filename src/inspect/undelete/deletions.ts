@@ -1,0 +1,181 @@
+// Finds the deletions in the history of an etcd, each with the value from before it began. A position counts the
+// replayed entries, because revisions that only a database has have no index.
+
+import { toBytes } from '../../lib/bytes.ts';
+import type { KeyStateItem } from '../replay/key-state.ts';
+import type { ReplayedEntry, ReplayReadOptions, ReplaySource } from '../replay/log-replay.ts';
+import { LogTimes } from '../source/foreign/log-times.ts';
+import { decodeObjectMetadata } from '../systems/etcd/kubernetes/find-writer.ts';
+import { decodeEtcdRequest } from '../systems/etcd/request.ts';
+import type { ForeignChange, ForeignEffect } from '../systems/foreign-replay.ts';
+import { isContainer, isTransient, type ObjectKey, parseObjectKey } from './object-key.ts';
+
+export interface Deletion {
+  readonly key: string;
+  readonly object: ObjectKey | undefined;
+  /** The value before the deletion of the key or of its container began. Undefined if unknown or not requested. */
+  readonly value: Uint8Array | undefined;
+  /** The last known value. Controllers keep writing to an object that is terminating. */
+  readonly lastValue: Uint8Array | undefined;
+  readonly isValueKnown: boolean;
+  /** Whether changes to `value` may be missing from the history. */
+  readonly isPossiblyOutdated: boolean;
+  /** The deletion began between these positions, which differ in a gap. A terminating object records the time. */
+  readonly start: { readonly earliest: number; readonly latest: number; readonly timeMs?: number };
+  /** The position at which the key was gone. Infinite for an object that is still terminating. */
+  readonly end: number;
+  readonly isLeaseExpiry: boolean;
+  /** The deletion of a namespace or CustomResourceDefinition that caused this one. */
+  container?: Deletion | undefined;
+}
+
+export interface DeletionHistory {
+  /** In the order in which the keys were removed. */
+  readonly deletions: readonly Deletion[];
+  /** The keys that exist at the end and are not terminating, with their values if these were requested. */
+  readonly existing: ReadonlyMap<string, { readonly value: Uint8Array | undefined }>;
+  readonly times: LogTimes;
+  /** A sentence on how complete the history is. Undefined if it has every change. */
+  readonly note: string | undefined;
+}
+
+interface Version {
+  readonly value: Uint8Array | undefined;
+  readonly revision: number | undefined;
+  /** The position since which unknown changes may have replaced this version. */
+  uncertainSince?: number | undefined;
+  /** Set once the object or its container is terminating: the version before that, if it is known. */
+  readonly intact?: Version | undefined;
+  /** Set once the object itself is terminating. */
+  readonly start?: Deletion['start'] | undefined;
+}
+
+/** Replays the history once. It keeps the values of containers, and of the keys that `needsValue` selects. */
+export async function readDeletions(
+  source: ReplaySource,
+  needsValue: (key: string) => boolean,
+  options: ReplayReadOptions = {},
+): Promise<DeletionHistory> {
+  const keepsValue = (key: string) => needsValue(key) || isContainer(parseObjectKey(key));
+  const request = { needsRestoredItems: true, includesSavedRevisions: true, includesAllKeys: true };
+  const replay = await source.replay({ ...options, ...request, goal: 'changes', needsValue: keepsValue });
+  const tracker = new DeletionTracker(keepsValue);
+  for await (const batch of replay.batches)
+    for (const entry of batch) tracker.add(entry as ReplayedEntry<ForeignEffect>);
+  const { note, startIndex, indexesAfterGaps } = replay.gaps;
+  const hasGaps = startIndex > 0n || indexesAfterGaps.length > 0;
+  return {
+    ...tracker.finish(),
+    note: note || (hasGaps ? 'The log lacks entries, so deletions may be missing.' : undefined),
+  };
+}
+
+class DeletionTracker {
+  readonly #keepsValue: (key: string) => boolean;
+  readonly #versions = new Map<string, Version>();
+  readonly #deletions: Deletion[] = [];
+  readonly #times = new LogTimes();
+  #position = 0;
+
+  constructor(keepsValue: (key: string) => boolean) {
+    this.#keepsValue = keepsValue;
+  }
+
+  add({ frame, effect, restored, followsGap }: ReplayedEntry<ForeignEffect>): void {
+    if (followsGap === true) for (const version of this.#versions.values()) version.uncertainSince ??= this.#position;
+    if (restored !== undefined) this.#loadState(restored);
+    this.#position++;
+    if (effect.time !== undefined) this.#times.addHint(BigInt(this.#position), effect.time);
+    // The only request that deletes keys without naming them is the revocation of a lease.
+    const isLeaseExpiry =
+      effect.changes[0]?.after === null && decodeEtcdRequest(frame.command)?.operation.type === 'other';
+    for (const change of effect.changes) if (!change.isInDeletedRange) this.#apply(change, effect, isLeaseExpiry);
+    for (const change of effect.changes)
+      if (change.isInDeletedRange)
+        for (const key of this.#versions.keys())
+          if (change.isInDeletedRange(key)) this.#apply({ ...change, key }, effect, false);
+  }
+
+  finish(): Omit<DeletionHistory, 'note'> {
+    const terminating = [...this.#versions].filter(([key, { start }]) => start ?? this.#isInTerminatingContainer(key));
+    for (const [key] of terminating) this.#remove(key, { end: Number.POSITIVE_INFINITY });
+    const containers = new Map<string, Deletion[]>();
+    for (const deletion of this.#deletions.filter(({ object }) => isContainer(object)))
+      containers.set(deletion.key, [...(containers.get(deletion.key) ?? []), deletion]);
+    for (const deletion of this.#deletions) {
+      const { latest } = deletion.start;
+      const candidates = deletion.object?.containerKeys.flatMap((key) => containers.get(key) ?? []);
+      deletion.container = candidates?.find(({ start, end }) => start.earliest <= latest && latest <= end);
+    }
+    return { deletions: this.#deletions, existing: this.#versions, times: this.#times };
+  }
+
+  #loadState(items: readonly KeyStateItem[]): void {
+    this.#position++;
+    const keys = new Set(items.map(({ key }) => key));
+    for (const [key, { uncertainSince = this.#position }] of this.#versions)
+      if (!keys.has(key)) this.#remove(key, { earliest: uncertainSince });
+    for (const { key, value, revision } of items) {
+      const version = this.#versions.get(key);
+      if (revision !== undefined && version?.revision === revision) version.uncertainSince = undefined;
+      else this.#put(key, toBytes(value), revision);
+    }
+  }
+
+  #apply(change: ForeignChange, { revision }: ForeignEffect, isLeaseExpiry: boolean): void {
+    const { key, before, after, revisionBefore, isOutcomeUnknown, assumption } = change;
+    if (before !== null && !this.#versions.has(key)) this.#put(key, before, revisionBefore);
+    const previous = this.#versions.get(key);
+    // Kubernetes makes each write depend on the key's revision, which shows whether the known version was the last.
+    if (previous !== undefined && revisionBefore !== undefined) {
+      const isLast = previous.revision === undefined ? before !== null : previous.revision === revisionBefore;
+      previous.uncertainSince = isLast ? undefined : (previous.uncertainSince ?? this.#position);
+    }
+    if (isOutcomeUnknown === true) {
+      if (previous !== undefined) previous.uncertainSince ??= this.#position;
+    } else if (after !== null) this.#put(key, after, revision, assumption === undefined ? undefined : this.#position);
+    // Without a known version or a condition, nothing shows that the key existed.
+    else if (previous !== undefined || revisionBefore !== undefined) this.#remove(key, { isLeaseExpiry });
+  }
+
+  #put(key: string, bytes: Uint8Array, revision: number | undefined, uncertainSince?: number): void {
+    if (isTransient(parseObjectKey(key))) return;
+    const previous = this.#versions.get(key);
+    const value = this.#keepsValue(key) ? bytes : undefined;
+    const timeMs = 1000 * ((value && decodeObjectMetadata(value)?.deletedAt) ?? 0);
+    const start = timeMs > 0 ? (previous?.start ?? this.#locateStart(previous, timeMs)) : undefined;
+    const intact = start || this.#isInTerminatingContainer(key) ? (previous?.intact ?? previous) : undefined;
+    this.#versions.set(key, { value, revision, uncertainSince, intact, start });
+  }
+
+  /** Without the previous version, the write that began the deletion may be an earlier one than this. */
+  #locateStart(previous: Version | undefined, timeMs: number): Deletion['start'] {
+    const latest = this.#position;
+    const lastKnown = previous === undefined ? 0 : (previous.uncertainSince ?? latest);
+    const lastBefore = lastKnown < latest ? Number(this.#times.findIndexRange(timeMs, timeMs).from) - 1 : 0;
+    return { earliest: Math.max(lastKnown, lastBefore), latest, timeMs };
+  }
+
+  #remove(key: string, { earliest = this.#position, end = this.#position, isLeaseExpiry = false }): void {
+    const object = parseObjectKey(key);
+    if (isTransient(object)) return;
+    const last = this.#versions.get(key);
+    const version = last?.intact ?? last;
+    this.#versions.delete(key);
+    this.#deletions.push({
+      key,
+      object,
+      value: version?.value,
+      lastValue: last?.value,
+      isValueKnown: version !== undefined,
+      isPossiblyOutdated: version?.uncertainSince !== undefined,
+      start: last?.start ?? { earliest, latest: this.#position },
+      end,
+      isLeaseExpiry,
+    });
+  }
+
+  #isInTerminatingContainer(key: string): boolean {
+    return parseObjectKey(key)?.containerKeys.some((each) => this.#versions.get(each)?.start !== undefined) === true;
+  }
+}

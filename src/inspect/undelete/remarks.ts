@@ -1,0 +1,36 @@
+/** Why a deleted key is not written, or how it differs. `%` stands for the names. The codes appear in JSON. */
+export const REMARKS = {
+  'created-by-controller': 'Left out: %.\nTheir controllers create them again. To write one anyway, name it.',
+  finished: 'Left out: %.\nThey had finished. To run one again, name it.',
+  'possibly-finished': 'Left out: %.\nThey may have finished in a gap of the history. To run one again, name it.',
+  'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
+  'deleted-earlier': 'Left out: %.\nThey were deleted earlier. To write them too, add --since TIME.',
+  'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
+  encrypted:
+    'Left out: %.\nThey are encrypted. If the API server still has the key, put them into etcd last: repeat this\ncommand with their --prefix, such as /registry/secrets/, and another --output.',
+  undecodable: 'Left out: %.\nraft cannot write them for kubectl. To write them for etcdctl, use --prefix.',
+  'unknown-value': 'Left out: %.\nTheir values are unknown. Add a backup from before the deletion: --backup FILE.',
+  'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',
+  'storage-deleted': 'Left out: %.\nTheir reclaim policy was Delete. If the storage of one still exists, name it.',
+  'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
+  'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file name these.',
+  'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
+  'new-address': 'New addresses: %.\nUpdate the DNS records and firewalls that have the old IPs or node ports.',
+  'starts-again': 'Not finished: %.\nThese Jobs start from the beginning. To prevent that, remove them from the file.',
+  'volume-lost': 'New volumes: %.\nThe old ones are deleted or in use. Restore the data from a backup of the storage.',
+  'volume-at-risk': 'At risk: %.\nTheir volumes have the reclaim policy Delete. Check that the storage still exists.',
+} as const;
+
+export type Remark = keyof typeof REMARKS;
+
+export const GENERAL_REMARKS = {
+  kubectl: [
+    'All objects get new uids, so old tokens of service accounts stay invalid. Give their clients new ones.',
+    'etcd does not have the data in volumes. Unless a volume was retained, restore it from a backup of the storage.',
+    'If kubectl rejects an object for "duplicate entries", run kubectl create -f on the same file.',
+  ],
+  etcdctl: [
+    'All keys get new revisions, and no leases.',
+    'If a key exists again, its transaction prints FAILURE and writes nothing. Then start over with the current data.',
+  ],
+};

@@ -1,0 +1,95 @@
+// Chooses the deletions that the user asks for.
+
+import { createUsageError } from '../../lib/errors.ts';
+import type { ReplayReadOptions, ReplaySource } from '../replay/log-replay.ts';
+import { decodeObjectMetadata } from '../systems/etcd/kubernetes/find-writer.ts';
+import { type Deletion, type DeletionHistory, readDeletions } from './deletions.ts';
+import { hasKubectlName, isContainer } from './object-key.ts';
+import { findOwners, readObject } from './stored-object.ts';
+
+export interface UndeleteRequest {
+  /** Objects such as `deployment/api`, or keys. */
+  readonly names: readonly string[];
+  readonly namespace?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly since?: Date | undefined;
+  readonly until?: Date | undefined;
+  readonly output?: string | undefined;
+}
+
+/** Reads the history twice, so that only the values that the request needs are in memory. Errors: `usage`, `damaged`. */
+export async function readSelected(source: ReplaySource, request: UndeleteRequest, options: ReplayReadOptions) {
+  // Only its value shows that the deletion of an object began before `until`.
+  const candidates = selectInScope(await readDeletions(source, () => false, options), { ...request, until: undefined });
+  const needed = candidates.filter(({ object }) => object !== undefined || request.output !== undefined);
+  const keys = new Set(needed.map(({ key }) => key));
+  const history = await readDeletions(source, (key) => keys.has(key) || key.includes('/persistentvolumes/'), options);
+  return { history, selected: selectByName(selectInScope(history, request), request.names) };
+}
+
+function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
+  const { names, namespace, prefix = '', since, until } = request;
+  if ((since ?? until) !== undefined && !times.hasHints)
+    throw createUsageError('Nothing in this data shows when keys were deleted.', ['Omit --since and --until.']);
+  const range = times.findIndexRange(since?.getTime() ?? 0, until?.getTime() ?? Number.POSITIVE_INFINITY);
+  return deletions.filter((deletion) => {
+    const { key, object } = deletion;
+    // The objects of a namespace go with it, even if its deletion took until after `--until`.
+    const { earliest, latest } = (deletion.container ?? deletion).start;
+    const ownNamespace = object?.resource === 'namespaces' ? object.name : object?.namespace;
+    return (
+      latest >= range.from &&
+      earliest <= (range.to ?? earliest) &&
+      key.startsWith(prefix) &&
+      (namespace === undefined || namespace === ownNamespace) &&
+      (names.includes(key) || (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
+    );
+  });
+}
+
+/** A name also selects what was deleted with that object: its contents, and the objects that it owned. */
+function selectByName(deletions: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
+  if (names.length === 0) return deletions;
+  const matches = (each: Deletion | undefined) => each !== undefined && names.some((name) => hasName(each, name));
+  const selected = new Set(deletions.filter((each) => matches(each) || matches(each.container)));
+  const dependents = new Map<unknown, Deletion[]>();
+  for (const deletion of deletions)
+    for (const { uid } of findOwners(readObject(deletion.value).object))
+      dependents.set(uid, [...(dependents.get(uid) ?? []), deletion]);
+  // A loop over a set also visits the items that it adds.
+  for (const { value, start } of selected)
+    for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])
+      if (dependent.end >= start.earliest) selected.add(dependent);
+  return deletions.filter((each) => selected.has(each));
+}
+
+/** Whether the user asks for this very object, and not for its kind or its namespace. */
+export function isNamed(deletion: Deletion, names: readonly string[]): boolean {
+  return names.some((name) => name.includes('/') && hasName(deletion, name));
+}
+
+function hasName({ key, object }: Deletion, name: string): boolean {
+  return key === name || (object !== undefined && hasKubectlName(object, name));
+}
+
+/**
+ * Chooses the last deletion of each key. If a namespace was deleted, objects that were deleted before it were probably
+ * meant to go, so they need a name or `--since`. Errors: `usage`.
+ */
+export function chooseLastDeletions(selected: readonly Deletion[], { names, since }: UndeleteRequest) {
+  const groups = selected.map((each) => each.container ?? each).filter(({ object }) => isContainer(object));
+  const lastGroups = new Map(
+    groups.toSorted((a, b) => a.start.latest - b.start.latest).map((each) => [each.key, each]),
+  );
+  const isEarlier = (deletion: Deletion) =>
+    since === undefined &&
+    !isNamed(deletion, names) &&
+    deletion.object?.containerKeys.some((key) => deletion.end < (lastGroups.get(key)?.start.earliest ?? 0)) === true;
+  const last = [...new Map(selected.map((each) => [each.key, each])).values()];
+  for (const name of names) {
+    const namespaces = new Set(last.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));
+    if (namespaces.size > 1)
+      throw createUsageError(`Several namespaces had ${name}: ${[...namespaces].join(', ')}. Add --namespace NAME.`);
+  }
+  return { chosen: last.filter((each) => !isEarlier(each)), earlier: last.filter(isEarlier) };
+}
