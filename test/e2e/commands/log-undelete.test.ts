@@ -1,0 +1,62 @@
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { jsonLines, raft } from './runner.ts';
+
+const WAL = brotliDecompressSync(
+  readFileSync(join(import.meta.dirname, '../../fixtures/etcd/namespace-deleted.wal.br')),
+);
+
+function undelete(...args: readonly string[]) {
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, '0000000000000000-0000000000000000.wal'), WAL);
+  return raft(['log', 'undelete', directory, ...args]);
+}
+
+const readObjects = (path: string) => parseAllDocuments(readFileSync(path, 'utf8')).map((each) => each.toJS());
+
+it('lists what users deleted, and groups the objects of a namespace', async () => {
+  expect((await undelete()).stdout).toMatch(
+    /^deleted +what\n~.*:05 {2}deployment default\/api\n~.*:18 {2}namespace shop, with 21 objects\n$/,
+  );
+  const earlier = await undelete('--until', '2026-12-25T20:36:10Z', '--json');
+  expect(jsonLines(earlier.stdout)).toMatchObject([{ key: '/registry/deployments/default/api', existsAgain: false }]);
+  expect((await undelete('deployment/nothing')).code).toBe(3);
+});
+
+it('writes a namespace as it was before its deletion began, in an order that works', async () => {
+  const path = join(temporaryDirectory(), 'shop.yaml');
+  const { stdout } = await undelete('--namespace', 'shop', '--secrets', '--output', path);
+
+  expect(
+    readObjects(path)
+      .map(({ kind }) => kind)
+      .join(' '),
+  ).toBe(
+    'Namespace ServiceAccount Secret Secret Secret ConfigMap PersistentVolumeClaim Role RoleBinding NetworkPolicy ' +
+      'Service LimitRange Widget HorizontalPodAutoscaler Ingress Deployment DaemonSet StatefulSet CronJob ' +
+      'PodDisruptionBudget ResourceQuota',
+  );
+  expect(readFileSync(path, 'utf8')).not.toMatch(/ (?:uid|deletionTimestamp|clusterIP|managedFields):|bind-completed/);
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expect(stdout).toContain('Left out: job shop/migrate.');
+  expect(stdout).toMatch(/kubectl patch pv pv-db .*\n {2}kubectl apply /);
+});
+
+it('writes Secrets only with --secrets, and adds the namespace that an object needs', async () => {
+  const path = join(temporaryDirectory(), 'some.yaml');
+  const { stdout } = await undelete('deploy/web', 'secrets/db', '--output', path, '--json');
+  expect(jsonLines(stdout)).toMatchObject([{ remarks: { 'needs-secrets': ['/registry/secrets/shop/db'] } }]);
+  expect(readObjects(path)).toMatchObject([{ kind: 'Namespace' }, { kind: 'Deployment', spec: { replicas: 5 } }]);
+});
+
+it('never overwrites a file', async () => {
+  const directory = temporaryDirectory();
+  const path = join(directory, 'api.yaml');
+  writeFileSync(path, 'mine');
+  expect((await undelete('deployment/api', '--output', path)).code).toBe(73);
+  expect([readdirSync(directory), readFileSync(path, 'utf8')]).toEqual([['api.yaml'], 'mine']);
+});

@@ -1,0 +1,138 @@
+import { expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import type { ReplaySource } from '../../../src/inspect/replay/log-replay.ts';
+import { planUndelete } from '../../../src/inspect/undelete/plan.ts';
+import { readSelected, type UndeleteRequest } from '../../../src/inspect/undelete/select.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../../../src/lib/bytes.ts';
+
+const NAMESPACE = '/registry/namespaces/shop';
+const JOB = '/registry/jobs/shop/a';
+const [MAP_A, MAP_B] = ['/registry/configmaps/shop/a', '/registry/configmaps/shop/b'];
+const TERMINATING = { deletionTimestamp: '2026-12-25T20:36:18Z' };
+
+const encode = (kind: string, fields = {}, metadata = {}) =>
+  encodeUtf8(JSON.stringify({ apiVersion: 'v1', kind, metadata, ...fields }));
+const put = (key: string, after: Uint8Array | null, revision?: number, revisionBefore?: number) => ({
+  effect: { revision, changes: [{ key, before: null, after, revisionBefore }] },
+});
+const remove = (key: string, revisionBefore?: number) => put(key, null, undefined, revisionBefore);
+const GAP = { followsGap: true, effect: { changes: [] } };
+const withCondition = (type: string) => ({ status: { conditions: [{ type, status: 'True' }] } });
+
+async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> = { namespace: 'shop' }) {
+  const batches = [entries.map((entry) => ({ frame: { command: EMPTY_BYTES }, ...entry }))];
+  const source = { replay: async () => ({ batches, gaps: { startIndex: 0n, indexesAfterGaps: [] } }) };
+  const request = { names: [], ...flags, output: 'out.yaml' };
+  const { history, selected } = await readSelected(source as unknown as ReplaySource, request, {});
+  const { written, remarks, files, commands } = planUndelete(history, selected, request);
+  const text = [...(files.at(-1)?.chunks ?? [])].join('');
+  return {
+    written: written.map(({ key }) => key),
+    remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
+    commands,
+    text,
+    readObjects: () => parseAllDocuments(text).map((each) => each.toJS()),
+  };
+}
+
+it('marks a value from before a gap, unless the delete proves its revision', async () => {
+  const created = [put(MAP_A, encode('ConfigMap'), 2), put(MAP_B, encode('ConfigMap'), 3)];
+  const { remarks, text } = await plan([...created, GAP, remove(MAP_A, 2), remove(MAP_B, 9)]);
+  expect(remarks).toEqual({ 'possibly-outdated': [MAP_B] });
+  expect(text.match(/# Possibly outdated/g)).toHaveLength(1);
+});
+
+it('finds what was deleted in a gap, and does not run a Job that may have finished in it', async () => {
+  const { remarks } = await plan([
+    put(MAP_A, encode('ConfigMap'), 2),
+    put(JOB, encode('Job'), 3),
+    { ...GAP, restored: [] },
+  ]);
+  expect(remarks).toEqual({ 'possibly-outdated': [MAP_A], 'possibly-finished': [JOB] });
+});
+
+it('leaves out what exists again, and what has no known value', async () => {
+  const value = encode('ConfigMap');
+  const { remarks } = await plan([put(MAP_A, value), remove(MAP_A), put(MAP_A, value), remove(MAP_B, 1)]);
+  expect(remarks).toEqual({ 'exists-again': [MAP_A], 'unknown-value': [MAP_B] });
+});
+
+it.each([
+  ['Failed', [NAMESPACE, JOB]],
+  ['Complete', [NAMESPACE]],
+])('waits for a terminating namespace, in which a Job has become %s', async (condition, keys) => {
+  const { written, remarks, commands } = await plan([
+    put(NAMESPACE, encode('Namespace')),
+    put(MAP_A, encode('ConfigMap')),
+    put(JOB, encode('Job')),
+    remove(MAP_A),
+    put(NAMESPACE, encode('Namespace', {}, TERMINATING)),
+    put(JOB, encode('Job', withCondition(condition))),
+  ]);
+  expect(written).toEqual(keys);
+  expect(remarks['deleted-earlier']).toEqual([MAP_A]);
+  expect(commands[0]).toBe('kubectl wait --for=delete --timeout=10m namespaces/shop');
+});
+
+it('keeps the addresses that a user chose, and removes generated selectors', async () => {
+  const managedFields = [{ fieldsV1: { 'f:spec': { 'f:clusterIP': {} } } }];
+  const labels = { app: 'a', 'controller-uid': '1' };
+  const values = [
+    encode('Service', { spec: { clusterIP: 'None' } }),
+    encode('Service', { spec: { clusterIP: '10.0.0.1', ports: [{ port: 80, nodePort: 30001 }] } }),
+    encode('Service', { spec: { clusterIP: '10.0.0.2' } }, { managedFields }),
+    encode('Job', { spec: { selector: {}, template: { metadata: { labels } } } }),
+  ];
+  const { readObjects } = await plan(values.flatMap((value, i) => [put(`${JOB}${i}`, value), remove(`${JOB}${i}`)]));
+  expect(readObjects().map(({ spec }) => spec)).toEqual([
+    { clusterIP: 'None' },
+    { ports: [{ port: 80 }] },
+    { clusterIP: '10.0.0.2' },
+    { template: { metadata: { labels: { app: 'a' } } } },
+  ]);
+});
+
+it.each([
+  ['data', 'pv', 'kubectl patch'],
+  ['other', undefined, 'kubectl apply'],
+])('binds a volume again only if no other claim has it: %s', async (name, volumeName, command) => {
+  const key = '/registry/persistentvolumeclaims/shop/data';
+  const volume = encode('PersistentVolume', { spec: { claimRef: { namespace: 'shop', name, uid: '2' } } });
+  const claim = encode('PersistentVolumeClaim', { spec: { volumeName: 'pv' } }, { uid: '1' });
+  const { commands, readObjects } = await plan([
+    put('/registry/persistentvolumes/pv', volume),
+    put(key, claim),
+    remove(key),
+  ]);
+  expect(commands[0]).toContain(command);
+  expect(readObjects()[0].spec.volumeName).toBe(volumeName);
+});
+
+it('applies a deleted definition before its custom resources', async () => {
+  const definition = '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com';
+  const widget = '/registry/example.com/widgets/shop/a';
+  const created = [put(definition, encode('CustomResourceDefinition')), put(widget, encode('Widget'))];
+  const { commands } = await plan([...created, remove(widget), remove(definition)], { names: ['widget/a'] });
+  expect(commands.join('\n')).toMatch(/apply .* out.crds.yaml\n.* wait .* out.crds.yaml\n.* apply .* out.yaml$/);
+});
+
+it('refuses a name that several namespaces had', async () => {
+  const entries = [MAP_A, '/registry/configmaps/x/a'].flatMap((key) => [put(key, encode('ConfigMap')), remove(key)]);
+  await expect(plan(entries, { names: ['cm/a'] })).rejects.toThrow('Several namespaces had cm/a: shop, x.');
+});
+
+it('quotes keys and binary values for etcdctl, and writes only keys that do not exist', async () => {
+  const { text } = await plan([put('-é"', Uint8Array.of(0, 10, 92, 255)), remove('-é"')], { prefix: '-' });
+  expect(text).toBe('create("-\\xc3\\xa9\\"") = "0"\n\nput -- "-\\xc3\\xa9\\"" "\\x00\\x0a\\\\\\xff"\n\n\n');
+});
+
+it.each([
+  [129, 1],
+  [2, 600_000],
+])('splits %i keys of %i bytes into two transactions', async (count, bytes) => {
+  const keys = Array.from({ length: count }, (_, i) => `k${i}`);
+  const entries = keys.flatMap((key) => [put(key, new Uint8Array(bytes).fill(97)), remove(key)]);
+  const { text, commands } = await plan(entries, { prefix: 'k' });
+  expect(text.match(/\n\n\n/g)).toHaveLength(2);
+  expect(commands[0]).toMatch(/^awk /);
+});
