@@ -2,6 +2,8 @@
 
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { KeyState, KeyStateItem, StateObject } from '../../inspect/replay/key-state.ts';
+import type { EtcdItem } from '../../inspect/systems/etcd/replay/effects.ts';
+import { toKeyBytes } from '../../inspect/systems/etcd/request.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -16,10 +18,18 @@ export function renderObjects(objects: readonly StateObject[]): string {
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
-export function toJsonItem({ key, namespace, index, revision, properties }: KeyStateItem, value: Uint8Array) {
+/** Returns the bytes of a key of etcd that is not UTF-8, and so is not identified by its text. */
+function findBinaryKey({ key, etcd }: EtcdItem): Uint8Array | undefined {
+  return etcd !== undefined && key.includes('\uFFFD') ? toKeyBytes(etcd.key) : undefined;
+}
+
+export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
+  const { key, namespace, index, revision, properties } = item;
+  const binaryKey = findBinaryKey(item);
   const text = tryDecodeUtf8(value);
   return {
     key,
+    keyBase64: binaryKey && Buffer.from(binaryKey).toString('base64'),
     namespace,
     value: text ?? null,
     ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
@@ -33,7 +43,7 @@ export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
   const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
-  return `${formatPreview(qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
+  return `${formatPreview(findBinaryKey(item) ?? qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 
 export function formatStateHeading(

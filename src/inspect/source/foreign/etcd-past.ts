@@ -4,19 +4,11 @@
 import { basename, dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import {
-  type Anchor,
-  type DatabaseSurvey,
-  findAnchor,
-  listPossibleWrites,
-  type PossibleWrites,
-  surveyDatabase,
-} from '../../systems/etcd/history/alignment.ts';
+import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
 import { ETCD_REVISIONS_FORMAT } from '../../systems/etcd/history/revision-log.ts';
+import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
 import { ETCD_DATABASE_PATH } from '../../systems/etcd/member-files.ts';
-import { isAlarmChange } from '../../systems/etcd/replay/replay.ts';
 import { type PastMoment, readSavedKeys, readWhileUnchanged } from '../../systems/etcd/replay/saved-keys.ts';
-import { decodeEtcdRequest } from '../../systems/etcd/request.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { LogLocation } from '../locate.ts';
@@ -30,12 +22,18 @@ export interface PastFile extends DatabaseSurvey {
   readonly name: string;
 }
 
-/** A file with its place in the log. */
 export interface PlacedFile extends PastFile {
-  /** The last index of the gapless entries that the file's last entry is in or precedes; undefined if there are none. */
-  readonly logEnd: bigint | undefined;
-  /** The oldest entry whose revision in the file is known, if one was found and confirmed. */
-  readonly anchor: Anchor | undefined;
+  /** Undefined if the log does not reach the file's last entry, or if the file is from before a restore. */
+  readonly place?: Place | undefined;
+}
+
+interface Place {
+  /** The oldest entry whose revision in the file is known. */
+  readonly anchor: Anchor;
+  /** The first entry that may have made one of the file's revisions up to the anchor. */
+  readonly firstCause: bigint | undefined;
+  /** The last entry that follows the file without a gap. */
+  readonly logEnd: bigint;
 }
 
 export interface PastOptions {
@@ -44,8 +42,8 @@ export interface PastOptions {
   readonly stateBytesMax?: number | undefined;
 }
 
-/** How many of a file's last revisions are paired with the log. Five log files of etcd rarely have more entries. */
-const PAIRED_REVISIONS_MAX = 500_000;
+/** How many anchors are tried. Each attempt replays the log. */
+const ANCHOR_ATTEMPTS_MAX = 3;
 
 /** Returns the location at which the revisions of a database or backup are read as a log. */
 export function locateRevisions(path: string, name: string): LogLocation {
@@ -71,7 +69,8 @@ export class EtcdPast {
   /** The readable files, oldest first. */
   readonly files: readonly PastFile[];
   readonly #location: LogLocation;
-  readonly #database: PastFile | undefined;
+  /** Undefined if the database beside the log is missing, damaged, or changed during each attempt to read it. */
+  readonly database: PastFile | undefined;
   readonly #signal: AbortSignal | undefined;
   #placedFiles: Promise<readonly PlacedFile[]> | undefined;
 
@@ -83,7 +82,7 @@ export class EtcdPast {
   ) {
     this.files = [...backups, ...(database ? [database] : [])].sort((a, b) => a.lastRevision - b.lastRevision);
     this.#location = location;
-    this.#database = database;
+    this.database = database;
     this.#signal = signal;
   }
 
@@ -92,7 +91,9 @@ export class EtcdPast {
     const survey = async (path: string, name: string): Promise<PastFile | undefined> => {
       if (stateBytesMax !== undefined && (await readFileSize(path).catch(() => 0)) > stateBytesMax)
         throw new RaftError('too-large', `${name} has more than ${stateBytesMax} bytes.`);
-      const result = await runFileParser(path, () => readWhileUnchanged(() => surveyDatabase(PAIRED_REVISIONS_MAX)));
+      const result = await runFileParser(path, () =>
+        readWhileUnchanged(() => surveyDatabase(location.backups !== undefined)),
+      );
       return result && { ...result, path, name };
     };
     const [{ path: logPath }] = location.segments;
@@ -110,24 +111,19 @@ export class EtcdPast {
     return new EtcdPast(location, database, backups, signal);
   }
 
-  /** Whether the database beside the log is missing, damaged, or changed during each attempt to read it. */
-  get lacksDatabase(): boolean {
-    return this.#database === undefined;
-  }
-
   /** Lists the exact states from which the log can be replayed, newest first. */
   async listStarts(): Promise<readonly (SavedStateSource & { readonly index: bigint })[]> {
     const toStart = (file: PastFile, index: bigint, moment?: PastMoment) => ({
       index,
       read: (needsValue: (key: string) => boolean) => readPastKeys(file, needsValue, moment),
     });
-    const database = this.#database;
+    const database = this.database;
     if (isRevisionLog(this.#location) && database !== undefined)
       return [toStart(database, BigInt(database.firstRevision), { revision: database.firstRevision })];
     return (await this.placeFiles())
       .flatMap((file) => [
-        ...(file.logEnd !== undefined || file.path === database?.path ? [toStart(file, file.index)] : []),
-        ...(file.anchor === undefined ? [] : [toStart(file, file.anchor.index, file.anchor)]),
+        ...(file.place !== undefined || file.path === database?.path ? [toStart(file, file.index)] : []),
+        ...(file.place === undefined ? [] : [toStart(file, file.place.anchor.index, file.place.anchor)]),
       ])
       .sort((a, b) => Number(b.index - a.index));
   }
@@ -142,16 +138,16 @@ export class EtcdPast {
   async describeKnownRevisions(): Promise<string> {
     const files = await this.placeFiles();
     const ranges: [first: number, last: number][] = [];
-    for (const [position, { firstRevision, lastRevision, logEnd }] of files.entries()) {
+    for (const [position, { firstRevision, lastRevision, place }] of files.entries()) {
       // The log leads from one file to all later files that it reaches.
-      const isReached = logEnd !== undefined && files[position - 1]?.logEnd === logEnd;
+      const isReached = place !== undefined && files[position - 1]?.place?.logEnd === place.logEnd;
       const previous = ranges.at(-1);
       if (previous !== undefined && (isReached || firstRevision <= previous[1] + 1))
         ranges.splice(-1, 1, [Math.min(previous[0], firstRevision), lastRevision]);
       else ranges.push([firstRevision, lastRevision]);
     }
     const newest = files.at(-1);
-    const isOpen = (newest?.logEnd ?? 0n) > (newest?.index ?? 0n);
+    const isOpen = (newest?.place?.logEnd ?? 0n) > (newest?.index ?? 0n);
     const texts = ranges.map(([first, last], i) =>
       isOpen && i === ranges.length - 1 ? `${first} and later` : `${first} to ${last}`,
     );
@@ -162,40 +158,42 @@ export class EtcdPast {
     const runs = isRevisionLog(this.#location) ? [] : await this.#readRuns();
     const placed: PlacedFile[] = [];
     for (const file of this.files) {
-      const run = runs.find(({ first, last }) => first - 1n <= file.index && file.index <= last);
-      const candidate =
-        run &&
-        findAnchor(
-          file,
-          run.writes.filter(({ index }) => index <= file.index),
-          run.hasAlarm,
-        );
-      const anchor = candidate && (await this.#leadsTo(file, candidate, file)) ? candidate : undefined;
-      // An anchor proves that the log wrote the backup. Without one, the log must lead from it to the database.
-      const database = this.#database;
-      const canCompare = database !== undefined && file.index < database.index && database.index <= (run?.last ?? 0n);
-      if (anchor === undefined && canCompare && !(await this.#leadsTo(file, undefined, database)))
-        throw createOtherHistoryError(file.name, this.#location.path);
-      placed.push({ ...file, logEnd: run?.last, anchor });
+      const run = runs.find((each) => isInRun(file, each));
+      const isPlaced = run !== undefined && (file === this.database || (await this.#hasWritten(run, file)));
+      placed.push({ ...file, place: isPlaced ? await this.#findPlace(file, run) : undefined });
     }
     return placed;
   }
 
+  /** A restore restarts the indexes, so the index of a backup does not prove that this log has written it. */
+  async #hasWritten(run: LogRun, backup: PastFile): Promise<boolean> {
+    const { database } = this;
+    const [older, newer] = database && database.index < backup.index ? [database, backup] : [backup, database];
+    const canCompare = newer !== undefined && isInRun(older, run) && isInRun(newer, run);
+    if (run.mayHaveWritten(backup) && (!canCompare || (await this.#leadsTo(older, undefined, newer)))) return true;
+    if (database !== undefined && compareRevisions(backup, database) === 'same') return false;
+    throw createOtherHistoryError(backup.name, this.#location.path);
+  }
+
+  async #findPlace(file: PastFile, run: LogRun): Promise<Place> {
+    let anchor = run.findLastAnchor(file);
+    let attempts = 0;
+    for (const candidate of run.findAnchors(file)) {
+      if (++attempts > ANCHOR_ATTEMPTS_MAX) break;
+      if (!(await this.#leadsTo(file, candidate, file))) continue;
+      anchor = candidate;
+      break;
+    }
+    return { anchor, firstCause: run.findFirstCause(file, anchor.revision), logEnd: run.last };
+  }
+
   /** Splits the log at its gaps. */
-  async #readRuns() {
-    const runs: { first: bigint; last: bigint; writes: PossibleWrites[]; hasAlarm: boolean }[] = [];
+  async #readRuns(): Promise<readonly LogRun[]> {
+    const runs: LogRun[] = [];
     for await (const entries of this.#readEntries()) {
-      for (const { index, command } of entries) {
-        let run = runs.at(-1);
-        if (run?.last !== index - 1n) {
-          run = { first: index, last: index, writes: [], hasAlarm: false };
-          runs.push(run);
-        }
-        run.last = index;
-        const operation = decodeEtcdRequest(command)?.operation;
-        const writes = operation && listPossibleWrites(index, operation);
-        if (writes !== undefined) run.writes.push(writes);
-        run.hasAlarm ||= operation !== undefined && isAlarmChange(operation);
+      for (const entry of entries) {
+        if (runs.at(-1)?.last !== entry.index - 1n) runs.push(new LogRun(entry.index));
+        runs.at(-1)?.add(entry);
       }
     }
     return runs;
@@ -221,10 +219,14 @@ export class EtcdPast {
   }
 }
 
+function isInRun({ index }: PastFile, { first, last }: LogRun): boolean {
+  return first - 1n <= index && index <= last;
+}
+
 /** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
 function isSameCluster(one: PastFile, other: PastFile): boolean {
-  const shared = [...one.samples].filter(([name]) => other.samples.has(name));
-  if (shared.length > 0) return shared.every(([name, hash]) => other.samples.get(name) === hash);
+  const revisions = compareRevisions(one, other);
+  if (revisions !== 'none-shared') return revisions === 'same';
   return one.members.some(({ id }) => other.members.some((member) => member.id === id));
 }
 

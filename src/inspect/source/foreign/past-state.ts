@@ -7,7 +7,7 @@ import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
 import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
 import { createLogSource } from '../create-source.ts';
 import type { LogLocation } from '../locate.ts';
-import { EtcdPast, isRevisionLog, readPastKeys } from './etcd-past.ts';
+import { EtcdPast, isRevisionLog, type PastFile, readPastKeys } from './etcd-past.ts';
 import { ASK_FOR_ONE_KEY, findLastEntryByTime, openStateReplay, UnknownStateError } from './state-replay.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {
@@ -28,7 +28,10 @@ export async function readStateAt(location: LogLocation, { revision, ...query }:
 async function readStateAtRevision(location: LogLocation, revision: number, query: StateQuery): Promise<KeyState> {
   if (location.segments[0].format?.system !== 'etcd') throw createUsageError('Only etcd has revisions. Use --at.');
   const past = await EtcdPast.open(location);
-  const file = past.files.findLast((each) => each.firstRevision <= revision && revision <= each.lastRevision);
+  const hasRevision = (each: PastFile | undefined) =>
+    each && each.firstRevision <= revision && revision <= each.lastRevision;
+  // Placing the backups in the log refuses those that it contradicts.
+  const file = hasRevision(past.database) ? past.database : (await past.placeFiles()).findLast(hasRevision);
   const saved = file && (await readPastKeys(file, query.needsValue, { revision }));
   if (saved !== undefined) return { index: 0n, term: 0n, revision, items: saved.replay.listItems() };
   const lastRevision = past.files.at(-1)?.lastRevision ?? 0;
@@ -36,7 +39,7 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
   if (isRevisionLog(location) && revision > lastRevision) throw createTooLateError(lastRevision);
   if (isRevisionLog(location)) throw await UnknownStateError.create(location, past, `at revision ${revision}`);
   // Replay the log from the newest file before that revision, or from its first entry.
-  const base = (await past.placeFiles()).findLast((each) => each.lastRevision < revision && each.logEnd !== undefined);
+  const base = (await past.placeFiles()).findLast((each) => each.lastRevision < revision && each.place !== undefined);
   const replay = await openStateReplay(location, ETCD_LOG_FORMAT, query, { past, index: base?.index ?? 0n });
   let currentRevision = base?.lastRevision ?? 1;
   if (revision === currentRevision) return { index: 0n, term: 0n, revision, items: replay.listItems() };

@@ -24,15 +24,16 @@ export async function* weaveSavedRevisions(
   options: WeaveOptions,
 ): Batches {
   // A file supplies its revisions up to the entry from which the log is replayed exactly.
-  const pending = files.map((file) => {
-    const { index, revision, coveredFrom } = file.anchor ?? {
-      ...file,
+  const pending = files.map((file, position) => {
+    // The index of a backup from before a restore means nothing in this log.
+    const isBeforeRestore = files.slice(position + 1).some(({ index }) => index <= file.index);
+    const { index, revision } = file.place?.anchor ?? {
+      index: isBeforeRestore ? -1n : file.index,
       revision: file.lastRevision,
-      coveredFrom: undefined,
     };
-    return { file, index, revision, coveredFrom };
+    return { file, index, revision };
   });
-  pending.sort((a, b) => (log === undefined ? 0 : Number(a.index - b.index)));
+  if (log !== undefined) pending.sort((a, b) => Number(a.index - b.index));
   let knownRevision = 0;
   let exactIndex: bigint | undefined;
   async function* supplyBefore(index: bigint | undefined): Batches {
@@ -53,8 +54,8 @@ export async function* weaveSavedRevisions(
         entries = [];
         yield* supplyBefore(index);
       }
-      // The next file has the effect of this entry, and knows it better.
-      if (!entry.isExact && index >= (pending[0]?.coveredFrom ?? index + 1n)) continue;
+      // The next file may have the effect of this entry as a revision, which must not be listed twice.
+      if (!entry.isExact && index >= (pending[0]?.file.place?.firstCause ?? index + 1n)) continue;
       entries.push(exactIndex === index - 1n && entry.followsGap ? { ...entry, followsGap: false } : entry);
       knownRevision = entry.effect.revision ?? knownRevision;
       exactIndex = entry.isExact ? index : undefined;

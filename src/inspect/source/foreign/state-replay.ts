@@ -95,10 +95,10 @@ export class UnknownStateError extends RaftError {
       `The state ${isRevisionLog(location) && !moment.includes('revision') ? 'at that time' : moment} is not known.`,
       revisions && `It is known for revisions ${revisions}.`,
       firstIndex !== undefined && `The oldest known index is ${firstIndex}.`,
-      past.lacksDatabase && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
+      past.database === undefined && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
     ];
     const suggestions = [
-      ...(past.lacksDatabase ? ['If etcd runs, save a backup, and add it: etcdctl snapshot save FILE'] : []),
+      ...(past.database === undefined ? ['If etcd runs, save a backup, and add it: etcdctl snapshot save FILE'] : []),
       'Add an older backup: --backup FILE',
       ASK_FOR_ONE_KEY,
     ];
@@ -153,7 +153,10 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
   const reason = 'The log does not begin with its first entry';
   return firstKnownIndex === undefined
     ? new RaftError('unsupported', `${reason}, and there is no whole state beside it.`, {
-        suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
+        suggestions: [
+          `raft log verify ${quoteShellArg(location.path)}`,
+          ...(location.segments[0].format?.system === 'etcd' ? ['Or add a backup: --backup FILE'] : []),
+        ],
       })
     : new RaftError('unsupported', `${reason}, so the state is known from index ${firstKnownIndex} on.`, {
         suggestions: ['Use a later index or time, or a backup from before.'],

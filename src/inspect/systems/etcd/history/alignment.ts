@@ -1,20 +1,13 @@
 // Finds which entry of etcd's log made which revision of a database. Neither file says so, but both have the keys and
 // values. One such pair is enough: from there, a replay knows the exact state.
 
-import { crc32 } from '../../../../logfmt/crc.ts';
-import type { ReadSteps } from '../../../../logfmt/window.ts';
-import {
-  type BinaryKey,
-  isKeyInRange,
-  type KeyRange,
-  type Operation,
-  type OtherRequest,
-  toKeyBytes,
-} from '../request.ts';
-import { type EtcdDatabase, type KeyRecord, openEtcdDatabase } from './records.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import type { LogEntry } from '../../foreign-entry.ts';
+import { decodeEtcdRequest, isKeyInRange, type KeyRange, type Operation, type OtherRequest } from '../request.ts';
+import { type DatabaseSurvey, hashPut, type RevisionTrace } from './survey.ts';
 
 /** What an entry writes if it takes effect, in any branch. */
-export interface PossibleWrites {
+interface PossibleWrites {
   readonly index: bigint;
   readonly putHashes: readonly number[];
   readonly deletedRanges: readonly KeyRange[];
@@ -23,75 +16,145 @@ export interface PossibleWrites {
   readonly isPlainPut: boolean;
 }
 
-/** The first change of a revision. */
-type RevisionTrace =
-  | { readonly type: 'put'; readonly hash: number; readonly keyHash: number }
-  | { readonly type: 'delete'; readonly key: BinaryKey; readonly hadLease: boolean };
-
-export interface DatabaseSurvey extends Pick<EtcdDatabase, 'index' | 'firstRevision' | 'members'> {
-  readonly lastRevision: number;
-  readonly hasAlarm: boolean;
-  /** The last revisions, ending with `lastRevision`. */
-  readonly traces: readonly RevisionTrace[];
-  /** Hashes of the oldest keys by their revision. Other databases of the same cluster are likely to have them too. */
-  readonly samples: ReadonlyMap<string, number>;
-}
-
+/** The state after the entry `index` is that at `revision`. */
 export interface Anchor {
-  /** The state after the entry `index` is that at `revision`. */
   readonly index: bigint;
+  readonly term: bigint;
   readonly revision: number;
-  /** The database has the effects of all entries from this one on. */
-  readonly coveredFrom: bigint;
 }
 
-const SAMPLES_MAX = 2_000;
+/** How many deletions are searched for in the log. Each search reads all entries. */
+const SEARCHED_DELETES_MAX = 200;
 
-/** How many of the oldest matches are tested as anchors. Each test reads all entries. */
-const CANDIDATES_MAX = 200;
+/** Fields of etcdserverpb.InternalRaftRequest. Those from 1000 on concern users, and these among them only read. */
+const [LEASE_REVOKE_FIELD, ALARM_FIELD, FIRST_AUTH_FIELD] = [9, 10, 1000];
+const AUTH_READ_FIELDS = [1012, 1013, 1101, 1106, 1107, 1202];
 
-const LEASE_REVOKE_FIELD = 9;
+/** Consecutive entries of the log, reduced to what may have changed a key or made etcd refuse that. */
+export class LogRun {
+  readonly first: bigint;
+  last: bigint;
+  readonly #writes: PossibleWrites[] = [];
+  readonly #termStarts: Pick<LogEntry, 'index' | 'term'>[] = [];
+  readonly #alarmIndexes: bigint[] = [];
+  readonly #authChangeIndexes: bigint[] = [];
 
-/** Keeps at least the last `tracesMax` revisions. Returns undefined if the file is damaged. */
-export function* surveyDatabase(tracesMax: number): ReadSteps<DatabaseSurvey | undefined> {
-  let isDamaged = false;
-  const database = yield* openEtcdDatabase(() => {
-    isDamaged = true;
-  });
-  if (database === undefined) return undefined;
-  let hasAlarm = false;
-  yield* database.readItems('alarm', () => {
-    hasAlarm = true;
-  });
-  const traces: RevisionTrace[] = [];
-  const samples = new Map<string, number>();
-  const leasedKeys = new Set<BinaryKey>();
-  let previousRevision = database.firstRevision;
-  const lastRevision = yield* database.readRecords((record) => {
-    const { revision, key, stored } = record;
-    if (stored !== undefined && samples.size < SAMPLES_MAX) samples.set(`${revision} ${key}`, crc32(stored.value));
-    if (revision > previousRevision) traces.push(toTrace(record, leasedKeys.has(key)));
-    previousRevision = Math.max(previousRevision, revision);
-    if (traces.length > 2 * tracesMax) traces.splice(0, tracesMax + 1);
-    if (stored?.lease) leasedKeys.add(key);
-    else leasedKeys.delete(key);
-  });
-  const { index, firstRevision, members } = database;
-  return isDamaged ? undefined : { index, firstRevision, lastRevision, members, hasAlarm, traces, samples };
+  constructor(first: bigint) {
+    this.first = first;
+    this.last = first - 1n;
+  }
+
+  add({ index, term, command }: LogEntry): void {
+    this.last = index;
+    if (this.#termStarts.at(-1)?.term !== term) this.#termStarts.push({ index, term });
+    const request = decodeEtcdRequest(command)?.operation;
+    const writes = request && listPossibleWrites(index, request);
+    if (writes !== undefined) this.#writes.push(writes);
+    if (request?.type !== 'other') return;
+    if (request.field >= FIRST_AUTH_FIELD && !AUTH_READ_FIELDS.includes(request.field))
+      this.#authChangeIndexes.push(index);
+    // Action 0 only lists the alarms.
+    if (request.field === ALARM_FIELD && ProtoMessage.decode(request.data)?.getUint64(1))
+      this.#alarmIndexes.push(index);
+  }
+
+  /** False if the run has puts before the database's last entry, but none of its entries made the last revision. */
+  mayHaveWritten({ index, traces }: DatabaseSurvey): boolean {
+    const [writes, trace] = [this.#listWrites(index), traces.at(-1)];
+    return !trace || writes.some((each) => canCause(each, trace)) || writes.every((each) => !each.putHashes.length);
+  }
+
+  /**
+   * Yields pairs of an entry and a revision, oldest first. Each is right, unless its entry is the failed repetition of
+   * a request that was purged, so the caller must confirm it with a replay. The replay can use the database's users,
+   * and begin without an alarm.
+   */
+  *findAnchors(database: DatabaseSurvey): Generator<Anchor> {
+    const writes = this.#listWrites(database.index);
+    const hasAlarms = database.hasAlarm || this.#alarmIndexes.some((index) => index <= database.index);
+    const isCertain = (entry: PossibleWrites) => entry.isPlainPut && !hasAlarms && !database.hasAuthentication;
+    const oldestIndex = this.#findLastAuthChange(database);
+    const firstPutIndex = writes.find(({ putHashes }) => putHashes.length > 0)?.index ?? database.index;
+    for (const { entry, trace, revision } of pairRevisions(database, writes, isCertain)) {
+      // A delete succeeds during an alarm too, so it does not show that there was none.
+      if (entry.index <= oldestIndex || (hasAlarms && trace.type === 'delete')) continue;
+      // Among the first puts of the log, a failed repetition would pass the replay. The state after it is still right.
+      const isCause = isCertain(entry) || firstPutIndex < entry.index;
+      yield isCause
+        ? this.#extendBack(database, entry.index - 1n, revision - 1)
+        : this.#toAnchor(entry.index, revision);
+    }
+  }
+
+  /** Returns the anchor that needs no confirmation: the last revision dates from the last entry that can write. */
+  findLastAnchor(database: DatabaseSurvey): Anchor {
+    return this.#extendBack(database, database.index, database.lastRevision);
+  }
+
+  /** Returns an index before which no entry has made one of the database's revisions up to `revision`. */
+  findFirstCause(database: DatabaseSurvey, revision: number): bigint | undefined {
+    const traces = database.traces.slice(0, Math.max(0, database.traces.length - (database.lastRevision - revision)));
+    const hashes = new Set(traces.flatMap((trace) => (trace.type === 'put' ? [trace.hash, trace.keyHash] : [])));
+    const deletes = traces.filter(({ type }) => type === 'delete').slice(0, SEARCHED_DELETES_MAX);
+    return this.#writes.find(
+      (entry) => entry.putHashes.some((hash) => hashes.has(hash)) || deletes.some((trace) => canCause(entry, trace)),
+    )?.index;
+  }
+
+  #listWrites(lastIndex: bigint): readonly PossibleWrites[] {
+    return this.#writes.filter(({ index }) => index <= lastIndex);
+  }
+
+  #findLastAuthChange(database: DatabaseSurvey): bigint {
+    return this.#authChangeIndexes.findLast((index) => index <= database.index) ?? this.first - 1n;
+  }
+
+  /** Moves an anchor back over the entries that cannot write. */
+  #extendBack(database: DatabaseSurvey, index: bigint, revision: number): Anchor {
+    const lastWrite = this.#writes.findLast((entry) => entry.index <= index)?.index ?? 0n;
+    const oldestIndex = this.#findLastAuthChange(database);
+    return this.#toAnchor(lastWrite > oldestIndex ? lastWrite : oldestIndex, revision);
+  }
+
+  #toAnchor(index: bigint, revision: number): Anchor {
+    return { index, term: this.#termStarts.findLast((start) => start.index <= index)?.term ?? 0n, revision };
+  }
 }
 
-function toTrace({ key, stored }: KeyRecord, hadLease: boolean): RevisionTrace {
-  if (stored === undefined) return { type: 'delete', key, hadLease };
-  return { type: 'put', hash: hashPut(key, stored.value), keyHash: hashPut(key, undefined) };
-}
-
-/** `value` is undefined for a put that keeps the key's value. */
-function hashPut(key: BinaryKey, value: Uint8Array | undefined): number {
-  return (crc32(toKeyBytes(key)) ^ (value === undefined ? 0 : Math.imul(crc32(value) + 1, 31))) | 0;
+/**
+ * Pairs a revision with the only entry that can have made it. If several entries put the same value, and none of them
+ * can have failed, the last one made the last such revision, and so on.
+ */
+function* pairRevisions(
+  { traces, lastRevision }: DatabaseSurvey,
+  writes: readonly PossibleWrites[],
+  isCertain: (entry: PossibleWrites) => boolean,
+) {
+  const entriesByHash = new Map<number, PossibleWrites[]>();
+  for (const entry of writes)
+    for (const hash of new Set(entry.putHashes)) {
+      if (!entriesByHash.has(hash)) entriesByHash.set(hash, []);
+      entriesByHash.get(hash)?.push(entry);
+    }
+  const doubtfulHashes = new Set(writes.flatMap((entry) => (isCertain(entry) ? [] : entry.putHashes)));
+  const getClass = (trace: RevisionTrace) => (trace.type === 'put' ? trace.hash : trace.key);
+  const remainingCounts = new Map<number | string, number>();
+  for (const trace of traces) remainingCounts.set(getClass(trace), (remainingCounts.get(getClass(trace)) ?? 0) + 1);
+  let searchedDeletes = 0;
+  for (const [position, trace] of traces.entries()) {
+    const countFromEnd = remainingCounts.get(getClass(trace)) ?? 0;
+    remainingCounts.set(getClass(trace), countFromEnd - 1);
+    if (trace.type === 'put' ? entriesByHash.has(trace.keyHash) : ++searchedDeletes > SEARCHED_DELETES_MAX) continue;
+    const causes =
+      trace.type === 'put' ? (entriesByHash.get(trace.hash) ?? []) : writes.filter((each) => canCause(each, trace));
+    const isUnambiguous = causes.length === 1 || (trace.type === 'put' && !doubtfulHashes.has(trace.hash));
+    const entry = isUnambiguous ? causes.at(-countFromEnd) : undefined;
+    if (entry !== undefined) yield { entry, trace, revision: lastRevision - (traces.length - 1 - position) };
+  }
 }
 
 /** Returns undefined if the request cannot change a key. */
-export function listPossibleWrites(index: bigint, request: Operation | OtherRequest): PossibleWrites | undefined {
+function listPossibleWrites(index: bigint, request: Operation | OtherRequest): PossibleWrites | undefined {
   const flatten = (step: typeof request): (typeof request)[] =>
     step.type === 'transaction' ? [...step.success, ...step.failure].flatMap(flatten) : [step];
   const steps = flatten(request);
@@ -108,37 +171,4 @@ export function listPossibleWrites(index: bigint, request: Operation | OtherRequ
 function canCause({ putHashes, deletedRanges, revokesLease }: PossibleWrites, trace: RevisionTrace): boolean {
   if (trace.type === 'put') return putHashes.includes(trace.hash) || putHashes.includes(trace.keyHash);
   return (revokesLease && trace.hadLease) || deletedRanges.some((range) => isKeyInRange(trace.key, range));
-}
-
-/**
- * Pairs revisions with entries from the end backwards, and returns the oldest pair that is unambiguous. `entries` have
- * no gap, and end with the database's last entry. The caller must confirm the anchor with a replay.
- */
-export function findAnchor(
-  { traces, firstRevision, lastRevision, hasAlarm }: DatabaseSurvey,
-  entries: readonly PossibleWrites[],
-  hasAlarmInLog: boolean,
-): Anchor | undefined {
-  const matches: { entry: PossibleWrites; trace: RevisionTrace; revision: number }[] = [];
-  for (const entry of entries.toReversed()) {
-    const trace = traces.at(-1 - matches.length);
-    if (trace === undefined) break;
-    if (canCause(entry, trace)) matches.push({ entry, trace, revision: lastRevision - matches.length });
-  }
-  const oldest = matches.at(-1);
-  const isCertain = (entry: PossibleWrites) => entry.isPlainPut && !hasAlarm && !hasAlarmInLog;
-  const match = matches
-    .slice(-CANDIDATES_MAX)
-    .findLast(
-      ({ entry, trace }) => isCertain(entry) || !entries.some((each) => each !== entry && canCause(each, trace)),
-    );
-  if (oldest === undefined || match === undefined) return undefined;
-  const { entry, revision } = match;
-  const reachesCompaction = oldest.revision === firstRevision + 1;
-  const coveredFrom = reachesCompaction ? oldest.entry.index : 0n;
-  // Among the first entries, a match may be the failed repetition of a request whose own entry is purged.
-  const isCause = isCertain(entry) || entries.some((each) => each.index < entry.index && each.putHashes.length > 0);
-  return isCause
-    ? { index: entry.index - 1n, revision: revision - 1, coveredFrom }
-    : { index: entry.index, revision, coveredFrom };
 }

@@ -1,9 +1,10 @@
 // Replays etcd's log from an old revision of a database. The database has the keys of that time, but only today's
-// leases, users and alarms, so the replay cannot tell which requests etcd refused. The later revisions tell that.
+// leases, so the replay cannot tell all requests that etcd refused. The later revisions tell that.
 
 import { crc32 } from '../../../../logfmt/crc.ts';
 import { copyOrFingerprint } from '../../foreign-replay.ts';
 import { type Certainty, KeyStore, type StoreChange, type StoredKey } from '../replay/key-store.ts';
+import type { AuthStore } from '../replay/permissions.ts';
 import { type EtcdApplyResult, EtcdReplay } from '../replay/replay.ts';
 import { type BinaryKey, type EtcdRequest, toKeyBytes } from '../request.ts';
 import type { KeyRecord } from './records.ts';
@@ -47,6 +48,8 @@ export class PastKeyStore extends KeyStore {
 /** What the database knows about the time of its last entry. */
 interface Present {
   readonly index: bigint;
+  /** The users and roles. No entry from the start of the replay to `index` may change them. */
+  readonly permissions: AuthStore;
   /** Called before the first entry after `index`. Returns the replay that takes over, on the same keys. */
   settle(): EtcdReplay;
 }
@@ -62,7 +65,7 @@ export class GuidedReplay {
 
   constructor(keys: PastKeyStore, present: Present, needsFullValue: (key: BinaryKey) => boolean) {
     this.keys = keys;
-    this.#lenientReplay = new EtcdReplay({ keys });
+    this.#lenientReplay = new EtcdReplay({ keys, permissions: present.permissions });
     this.#present = present;
     this.#needsFullValue = needsFullValue;
   }

@@ -14,6 +14,7 @@ import { type BinaryKey, EMPTY_KEY, toBinaryKey } from '../request.ts';
 
 export interface KeyRecord {
   readonly revision: number;
+  readonly isFirstOfRevision: boolean;
   readonly key: BinaryKey;
   /** Undefined for a delete. The value is a view of a page. */
   readonly stored: StoredKey | undefined;
@@ -80,5 +81,7 @@ export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offs
     else reader.skip();
   }
   const [revision, bytes] = [decodeUint64BE(revisionKey), revisionKey.length + keyValue.length];
-  return { revision, key, stored: isTombstone(revisionKey) ? undefined : stored, offset, bytes };
+  // The key of a record is its revision, an underscore, and its position in that revision.
+  const isFirstOfRevision = decodeUint64BE(revisionKey.subarray(9)) === 0;
+  return { revision, isFirstOfRevision, key, stored: isTombstone(revisionKey) ? undefined : stored, offset, bytes };
 }

@@ -225,11 +225,6 @@ const CORRUPT_ALARM = 2n;
 export const ALARM_ACTIVATE = 1n;
 const ALARM_DEACTIVATE = 2n;
 
-/** Whether a request raises or clears an alarm. Action 0 only lists them. */
-export function isAlarmChange(request: Operation | OtherRequest): boolean {
-  return request.type === 'other' && request.field === 10 && ProtoMessage.decode(request.data)?.getUint64(1) !== 0n;
-}
-
 function createRefusedResult(refusal: string): EtcdApplyResult {
   return { changes: [], refusal };
 }

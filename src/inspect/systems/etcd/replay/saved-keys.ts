@@ -19,6 +19,7 @@ export interface PastMoment {
   readonly revision: number;
   /** The log entry after which the keys were so. Without it, the database's own revisions are replayed. */
   readonly index?: bigint;
+  readonly term?: bigint;
 }
 
 /**
@@ -48,11 +49,14 @@ function* readDatabase(
   const database = yield* openEtcdDatabase(() => {
     isDamaged = true;
   });
-  const { revision = Number.POSITIVE_INFINITY, index } = moment ?? {};
+  const { revision = Number.POSITIVE_INFINITY, index, term = 0n } = moment ?? {};
   if (database === undefined || revision < database.firstRevision) return undefined;
   const keys = new PastKeyStore(needsValue);
-  const settle = yield* readSettings(database, keys);
-  const guide = index === undefined ? undefined : new GuidedReplay(keys, { index: database.index, settle }, needsValue);
+  const { permissions, settle } = yield* readSettings(database, keys);
+  const guide =
+    index === undefined
+      ? undefined
+      : new GuidedReplay(keys, { index: database.index, permissions, settle }, needsValue);
   const lastRevision = yield* database.readRecords((record) => {
     if (record.revision > revision) guide?.expect(record);
     else if (record.stored === undefined) keys.delete(record.key);
@@ -61,13 +65,13 @@ function* readDatabase(
   if (isDamaged) return undefined;
   keys.revision = Math.min(revision, lastRevision);
   const applier = moment === undefined ? settle() : (guide ?? new EtcdReplay({ keys }));
-  const position = moment === undefined ? database : { index: index ?? BigInt(revision), term: 0n };
+  const position = moment === undefined ? database : { index: index ?? BigInt(revision), term };
   const replay = new EtcdEffectReplay(applier, needsValue, database.members);
   return { replay, index: position.index, term: position.term };
 }
 
-/** Reads the leases, users and alarms. Returns a function that applies them to `keys` and creates an exact replay. */
-function* readSettings(database: EtcdDatabase, keys: PastKeyStore): ReadSteps<() => EtcdReplay> {
+/** Reads the leases, users and alarms. `settle` applies the leases to `keys`, and returns an exact replay. */
+function* readSettings(database: EtcdDatabase, keys: PastKeyStore) {
   const permissions = new AuthStore();
   const replay = new EtcdReplay({ keys, permissions });
   yield* database.readItems('auth', ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value));
@@ -80,10 +84,11 @@ function* readSettings(database: EtcdDatabase, keys: PastKeyStore): ReadSteps<()
   });
   const leases: bigint[] = [];
   yield* database.readItems('lease', ({ key }) => leases.push(decodeLeaseId(key)));
-  return () => {
+  const settle = () => {
     keys.settle(leases, database.firstRevision);
     return replay;
   };
+  return { permissions, settle };
 }
 
 /** Decodes a lease ID as a bigint, because it has up to 63 bits. */
