@@ -1,38 +1,15 @@
 // Resolves the arguments of `raft log diff --keys`: PATH, PATH@INDEX, PATH@TIME or PATH@rev:N.
 
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import type { KeyState } from '../../inspect/replay/key-state.ts';
+import { type FindLog, type Moment, type Note, openKeySources, openSide } from '../../inspect/report/key-comparison.ts';
 import type { KeySource } from '../../inspect/report/key-diff.ts';
-import {
-  createDatabaseSource,
-  createReplaySource,
-  type DatabaseFile,
-  openDatabaseFile,
-} from '../../inspect/report/key-sources.ts';
-import { throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { isRevisionLog } from '../../inspect/source/foreign/etcd-past.ts';
-import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
-import { detectStateFormat, isStateFile, readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
-import { ETCD_DATABASE_PATH } from '../../inspect/systems/etcd/member-files.ts';
 import { createUsageError } from '../../lib/errors.ts';
-import { minBigInt } from '../../lib/math.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import { parseTime } from '../flags/time-flag.ts';
 import { getReadablePath } from './find-log.ts';
 
 export interface ComparedStates {
   readonly names: readonly string[];
   readonly sources: readonly [KeySource, KeySource];
-}
-
-interface Moment {
-  readonly name: string;
-  readonly at?: bigint | Date;
-  readonly revision?: number;
 }
 
 /** An existing path wins, so that a file may have an `@` in its name. */
@@ -44,16 +21,6 @@ function parseMoment(argument: string): Moment {
   return { name, at: /^\d+$/.test(text) ? BigInt(text) : parseTime(text, { what, isEnd: true }) };
 }
 
-interface Side extends Moment {
-  /** Undefined for a backup of Consul, Nomad or Vault. */
-  readonly log: LogLocation | undefined;
-  readonly database: DatabaseFile | undefined;
-}
-
-type FindLog = (name: string) => Promise<LogLocation>;
-type Note = (text: string | undefined) => void;
-
-/** Opens two states. Two members of one cluster are opened at the newest moment that both have. */
 export async function openComparedStates(
   args: readonly string[],
   findLog: FindLog,
@@ -62,90 +29,7 @@ export async function openComparedStates(
   const [first, second] = args;
   if (first === undefined || second === undefined || args.length > 2)
     throw createUsageError(`--keys compares 2 states, not ${args.length}.`, ['raft log diff --keys BACKUP DIRECTORY']);
-  const [a, b] = [await openSide(parseMoment(first), findLog), await openSide(parseMoment(second), findLog)];
-  await throwIfDifferentPrograms([a, b].flatMap(({ log }) => log ?? []));
-  if ((a.log?.segments[0].format?.system === 'etcd') !== (b.log?.segments[0].format?.system === 'etcd'))
-    throw createUsageError(`Only one of ${a.name} and ${b.name} is from etcd.`, ['Use files of the same program.']);
-  const moment = await findCommonMoment(a, b, note);
-  const [from, to] = [
-    { ...a, ...moment },
-    { ...b, ...moment },
-  ];
-  const [oldKeys, newKeys] = [await findInDatabase(from), await findInDatabase(to)];
-  // Both sides must be read in the same way, or their hashes would differ.
-  return {
-    names: [a.name, b.name],
-    sources: oldKeys && newKeys ? [oldKeys, newKeys] : [replay(from, note), replay(to, note)],
-  };
-}
-
-async function openSide(moment: Moment, findLog: FindLog): Promise<Side> {
-  const { name, at, revision } = moment;
-  const path = await getReadablePath(name);
-  const isEtcdFile = (await detectStateFormat(path))?.system === 'etcd';
-  if (!isEtcdFile && (at ?? revision) === undefined && (await isStateFile(path)))
-    return { name, log: undefined, database: undefined };
-  if (isEtcdFile && typeof at === 'bigint')
-    throw createUsageError(`${name} has revisions, but no entries of the log.`, [`Use ${name}@rev:REVISION.`]);
-  const log = await findLog(name);
-  const { path: logFile, format } = log.segments[0];
-  const file = isEtcdFile ? path : join(dirname(logFile), ETCD_DATABASE_PATH);
-  const usesDatabase = format?.system === 'etcd' && at === undefined && existsSync(file);
-  return {
-    ...moment,
-    log,
-    database: usesDatabase ? await openDatabaseFile(file, isEtcdFile ? name : file) : undefined,
-  };
-}
-
-/** Returns undefined unless the sides are members of one cluster, and the user has not chosen a moment. */
-async function findCommonMoment(a: Side, b: Side, note: Note): Promise<Omit<Moment, 'name'> | undefined> {
-  if (!a.log || !b.log || (a.at ?? a.revision ?? b.at ?? b.revision) !== undefined) return undefined;
-  const [one, other] = [createLogSource(a.log), createLogSource(b.log)];
-  const clusterId = await one.readClusterId();
-  if (clusterId === undefined || clusterId !== (await other.readClusterId())) return undefined;
-  if (a.database === undefined || b.database === undefined) {
-    const at = minBigInt(await one.readCommitIndex(), await other.readCommitIndex());
-    note(`Comparing at index ${at}, the newest that both members know to be committed.`);
-    return { at };
-  }
-  const [behind, ahead] =
-    a.database.revision <= b.database.revision ? [a.database, b.database] : [b.database, a.database];
-  const [slow, fast] = behind === a.database ? [a.name, b.name] : [b.name, a.name];
-  const { revision } = behind;
-  if (revision === ahead.revision) return { revision };
-  const lag = `${slow} is ${pluralize(ahead.revision - revision, 'revision')} behind ${fast}`;
-  if (behind.index >= ahead.index) {
-    note(`${lag}, although it has applied as many entries. This is not lag.`);
-    return undefined;
-  }
-  note(`${lag}. Comparing at revision ${revision}, the newest that both have. To see what changed since:`);
-  note(`  raft log diff --keys ${quoteShellArg(slow)} ${quoteShellArg(`${fast}@rev:${ahead.revision}`)}`);
-  return { revision };
-}
-
-/** Returns undefined if the state needs the log or a backup. */
-async function findInDatabase({ database, log, revision }: Side): Promise<KeySource | undefined> {
-  if (database === undefined || log === undefined) return undefined;
-  const hasState =
-    revision === undefined
-      ? isRevisionLog(log) || database.index >= (await createLogSource(log).readCommitIndex())
-      : database.firstRevision <= revision && revision <= database.revision;
-  return hasState ? createDatabaseSource(database, revision ?? database.revision) : undefined;
-}
-
-function replay({ name, log, at, revision }: Side, note: Note): KeySource {
-  return createReplaySource(async (needsValue, firstPass) => {
-    // The second pass must see the same state as the first, even if the log has grown.
-    const moment = firstPass ? { at: firstPass.index, revision: firstPass.revision } : { at, revision };
-    const state = log
-      ? await readStateAt(log, { ...moment, needsValue })
-      : ((await readStateFileKeys(await getReadablePath(name), needsValue, name)) as KeyState);
-    if (firstPass !== undefined) return state;
-    if (typeof at === 'bigint' && state.index < at)
-      throw createUsageError(`${name}@${at} is after the last index, ${state.index}.`);
-    note(state.note);
-    if (state.objects?.length) note(`Only the variables of ${name} are compared, not its jobs and tokens.`);
-    return state;
-  });
+  const open = async (moment: Moment) => await openSide(moment, await getReadablePath(moment.name), findLog);
+  const [a, b] = [await open(parseMoment(first)), await open(parseMoment(second))];
+  return { names: [a.name, b.name], sources: await openKeySources(a, b, note) };
 }
