@@ -1,11 +1,10 @@
 // Output of `raft log diff --keys`.
 
-import { formatCommandPreview } from '../../inspect/entry/preview.ts';
+import { formatTextPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
 import { describeKeyDifference, type KeyDifference } from '../../inspect/report/key-diff.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
-import { toBytes } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { ComparedStates } from './compared-states.ts';
@@ -15,10 +14,7 @@ const DESCRIPTION_CHARACTERS_MAX = 800;
 
 export function formatKeyDifference(difference: KeyDifference, masker: SecretMasker): string {
   const key = qualifyKey(difference.after ?? difference.before ?? { key: '' });
-  const description = formatCommandPreview(
-    toBytes(describeKeyDifference(difference, masker)),
-    DESCRIPTION_CHARACTERS_MAX,
-  );
+  const description = formatTextPreview(describeKeyDifference(difference, masker), DESCRIPTION_CHARACTERS_MAX);
   return `${difference.op.padEnd('rewritten'.length)}  ${escapeControlCharacters(key)}  ${description}`;
 }
 

@@ -19,7 +19,8 @@ export function formatItemAsYaml(item: KeyStateItem, masker: SecretMasker, shows
   const value = masker.maskValue(item);
   const isMasked = value !== item.value;
   const result = toKubectlObject(isMasked && item.isSecret ? toBytes(item.value) : value, item.revision);
-  if (result.object === undefined) return { text: '', warning: `Left out ${key}: ${result.reason}.` };
+  if (result.object === undefined)
+    return { text: '', warning: `Left out ${key}: ${escapeControlCharacters(result.reason)}.` };
   if (isMasked && (item.isSecret || !showsMasks))
     return { text: '', warning: `Left out ${key}: it contains secrets. To include it, add --secrets.` };
   const text = `---\n${formatYamlDocument(result.object)}`;

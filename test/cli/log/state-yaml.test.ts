@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { formatItemAsYaml } from '../../../src/cli/log/state-yaml.ts';
+import { SecretMasker } from '../../../src/inspect/entry/secrets.ts';
+import { PROTOBUF_PREFIX } from '../../../src/inspect/systems/etcd/kubernetes/decode-object.ts';
+import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { encodeProtoField } from '../../../src/logfmt/replace-fields.ts';
+
+it('escapes the name of an unknown kind', () => {
+  const value = concatBytes([PROTOBUF_PREFIX, encodeProtoField(1, encodeProtoField(2, encodeUtf8('\x1b[2J')))]);
+  expect(formatItemAsYaml({ key: 'a', value }, new SecretMasker(true), false).warning).toContain('the kind .[2J');
+});
