@@ -4,7 +4,7 @@ import type { Deletion, DeletionHistory } from '../../inspect/undelete/deletions
 import { formatObjectName } from '../../inspect/undelete/object-key.ts';
 import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
 import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/undelete/remarks.ts';
-import { isNoise, readObject } from '../../inspect/undelete/stored-object.ts';
+import { readObject } from '../../inspect/undelete/stored-object.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
@@ -15,14 +15,18 @@ function formatName({ key, object, value }: Deletion): string {
   return `${String(readObject(value).object?.kind ?? object.resource).toLowerCase()} ${formatObjectName(object)}`;
 }
 
-/** Lists the deletions in the order in which they began. `groups` counts a namespace's objects instead. */
-export function* listDeletions(selected: readonly Deletion[], { times, existing }: DeletionHistory, groups: boolean) {
-  const shown = selected.filter((each) => !isNoise(each)).sort((a, b) => a.start.latest - b.start.latest);
+/** Lists the deletions in the order in which they began. If `isGrouped`, it only counts the objects in a container. */
+export function* listDeletions(
+  deletions: readonly Deletion[],
+  { times, existing }: DeletionHistory,
+  isGrouped: boolean,
+) {
+  const shown = deletions.toSorted((a, b) => a.start.latest - b.start.latest);
   const contents = new Map(shown.map((each) => [each, [] as Deletion[]]));
   for (const deletion of shown) if (deletion.container) contents.get(deletion.container)?.push(deletion);
   for (const [deletion, members] of contents) {
     const { key, object, start, container } = deletion;
-    if (groups && container !== undefined && contents.has(container)) continue;
+    if (isGrouped && container !== undefined && contents.has(container)) continue;
     const hint = times.estimateTime(BigInt(start.earliest));
     const timeMs = start.timeMs ?? hint?.timeMs;
     const precision = start.earliest < start.latest ? 'after' : hint?.precision;

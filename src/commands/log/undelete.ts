@@ -62,7 +62,7 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     const source = createLogSource(location);
     if (source.system !== 'etcd') throw new RaftError('unsupported', `${args.log} is not data of etcd.`);
     this.note(describeTimeFlags({ since, until }));
-    const { readSelected } = await import('../../inspect/undelete/select.ts');
+    const { readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
     const { planUndelete } = await import('../../inspect/undelete/plan.ts');
     const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
     const { history, selected } = await withThroughputBar('Replaying', async ({ update }) =>
@@ -70,7 +70,8 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     );
     this.note(history.note);
     if (output === undefined || selected.length === 0) {
-      const rows = [...listDeletions(selected, history, !isChosen && !this.jsonEnabled())];
+      const listed = selectListed(selected, request.names);
+      const rows = [...listDeletions(listed, history, !isChosen && !this.jsonEnabled())];
       if (rows.length > 0 && !this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
       for (const { json, line } of rows) await this.writeResult(json, () => line);
       if (rows.length > 0) return;

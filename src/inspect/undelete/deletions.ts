@@ -1,5 +1,6 @@
 // Finds the deletions in the history of an etcd, each with the value from before it began. A position counts the
-// replayed entries, because revisions that only a database has have no index.
+// replayed entries, because revisions that only a database has have no index. A container is a namespace or a
+// CustomResourceDefinition: deleting it deletes the objects in it.
 
 import { toBytes } from '../../lib/bytes.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
@@ -41,6 +42,7 @@ export interface DeletionHistory {
 
 interface Version {
   readonly value: Uint8Array | undefined;
+  readonly uid: string | undefined;
   readonly revision: number | undefined;
   /** The position since which unknown changes may have replaced this version. */
   uncertainSince?: number | undefined;
@@ -97,7 +99,7 @@ class DeletionTracker {
   }
 
   finish(): Omit<DeletionHistory, 'note'> {
-    const terminating = [...this.#versions].filter(([key, { start }]) => start ?? this.#isInTerminatingContainer(key));
+    const terminating = [...this.#versions].filter(([key, { start }]) => start || this.#isInTerminatingContainer(key));
     for (const [key] of terminating) this.#remove(key, { end: Number.POSITIVE_INFINITY });
     const containers = new Map<string, Deletion[]>();
     for (const deletion of this.#deletions.filter(({ object }) => isContainer(object)))
@@ -140,12 +142,14 @@ class DeletionTracker {
 
   #put(key: string, bytes: Uint8Array, revision: number | undefined, uncertainSince?: number): void {
     if (isTransient(parseObjectKey(key))) return;
-    const previous = this.#versions.get(key);
     const value = this.#keepsValue(key) ? bytes : undefined;
-    const timeMs = 1000 * ((value && decodeObjectMetadata(value)?.deletedAt) ?? 0);
+    const { uid, deletedAt = 0 } = (value && decodeObjectMetadata(value)) ?? {};
+    // In a gap, another object may have taken the key.
+    const previous = this.#versions.get(key)?.uid === uid ? this.#versions.get(key) : undefined;
+    const timeMs = 1000 * deletedAt;
     const start = timeMs > 0 ? (previous?.start ?? this.#locateStart(previous, timeMs)) : undefined;
     const intact = start || this.#isInTerminatingContainer(key) ? (previous?.intact ?? previous) : undefined;
-    this.#versions.set(key, { value, revision, uncertainSince, intact, start });
+    this.#versions.set(key, { value, uid, revision, uncertainSince, intact, start });
   }
 
   /** Without the previous version, the write that began the deletion may be an earlier one than this. */

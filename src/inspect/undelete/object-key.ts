@@ -37,8 +37,14 @@ export function parseObjectKey(key: string): ObjectKey | undefined {
   return { resource, group, namespace, name, containerKeys };
 }
 
+/** A custom resource can have the plural `namespaces` too, as those of Azure's Service Bus do. */
+export function isNamespace(object: ObjectKey | undefined): boolean {
+  return object?.resource === 'namespaces' && object.group === undefined;
+}
+
+/** Whether deleting the object deletes those in it: it is a namespace or a CustomResourceDefinition. */
 export function isContainer(object: ObjectKey | undefined): boolean {
-  return object?.resource === 'namespaces' || object?.resource === 'customresourcedefinitions';
+  return isNamespace(object) || object?.resource === 'customresourcedefinitions';
 }
 
 /** The resources that Kubernetes creates and deletes all the time, for its own bookkeeping. */

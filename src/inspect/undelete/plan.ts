@@ -1,14 +1,22 @@
 // Decides what to write for the chosen deletions, and which commands bring it back.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '../../lib/json.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { formatYamlDocument } from '../systems/etcd/kubernetes/to-yaml.ts';
+import { formatYamlDocument, quoteYamlString } from '../systems/etcd/kubernetes/to-yaml.ts';
 import { isKubernetesSecret } from '../systems/etcd/secrets.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
 import { buildManifest, rankForApply } from './manifest.ts';
 import type { Remark } from './remarks.ts';
 import { chooseLastDeletions, isNamed, type UndeleteRequest } from './select.ts';
-import { findBuiltInKind, findField, findOwners, hasFinished, isNoise, readObject } from './stored-object.ts';
+import {
+  findBuiltInKind,
+  findField,
+  findOwners,
+  hasFinished,
+  isRecreatedByController,
+  readObject,
+} from './stored-object.ts';
 import { formatTransactions } from './transactions.ts';
 
 export interface UndeletePlan {
@@ -28,19 +36,32 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     request.prefix !== undefined || chosen.every(({ key, object }) => !object || request.names.includes(key));
   const format = isRaw ? 'etcdctl' : 'kubectl';
   const plan: UndeletePlan = { format, written: [], remarks: new Map(), files: [], commands: [] };
-  for (const deletion of earlier) if (!isNoise(deletion)) addRemark(plan, 'deleted-earlier', deletion);
-  for (const deletion of isRaw ? chosen : addRequirements(chosen, history)) {
+  for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
+  const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
+  const wanted = new Map(chosen.map((each) => [each.key, each]));
+  // A loop over a map also visits the items that it adds.
+  for (const deletion of wanted.values()) {
     const omission = history.existing.has(deletion.key) ? 'exists-again' : findOmission(deletion, request, isRaw);
-    if (omission !== undefined) addRemark(plan, omission, deletion);
-    else plan.written.push(deletion);
-    if (omission === undefined && deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
+    if (omission !== undefined) {
+      addRemark(plan, omission, deletion);
+      continue;
+    }
+    plan.written.push(deletion);
+    if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
+    for (const key of isRaw ? [] : listRequiredKeys(deletion)) {
+      const required = lastDeletions.get(key);
+      if (required !== undefined && !history.existing.has(key) && !wanted.has(key)) wanted.set(key, required);
+    }
   }
   if (plan.written.length === 0) return plan;
   if (isRaw) {
     const { chunks, command } = formatTransactions(plan.written, request.output);
     plan.files.push({ path: request.output, chunks });
     plan.commands.push(command);
-  } else addManifests(plan, history, request.output);
+  } else {
+    plan.commands.push(...listWaitCommands(plan.written));
+    addManifests(plan, history, request.output);
+  }
   return plan;
 }
 
@@ -49,16 +70,9 @@ function addRemark({ remarks }: UndeletePlan, code: Remark, deletion: Deletion):
   remarks.get(code)?.push(deletion);
 }
 
-/** Adds the deleted namespaces, definitions and volumes without which the chosen objects cannot work. */
-function addRequirements(chosen: readonly Deletion[], { deletions, existing }: DeletionHistory): readonly Deletion[] {
-  const lastDeletions = new Map(deletions.map((each) => [each.key, each]));
-  const all = new Map(chosen.map((each) => [each.key, each]));
-  for (const deletion of chosen)
-    for (const key of [...(deletion.object?.containerKeys ?? []), findVolumeKey(deletion) ?? '']) {
-      const requirement = lastDeletions.get(key);
-      if (requirement !== undefined && !existing.has(key) && !all.has(key)) all.set(key, requirement);
-    }
-  return [...all.values()];
+/** Lists the keys of the namespace, the definition and the volume without which an object cannot work. */
+function listRequiredKeys(deletion: Deletion): readonly string[] {
+  return [...(deletion.object?.containerKeys ?? []), findVolumeKey(deletion)].filter((key) => key !== undefined);
 }
 
 function findVolumeKey({ key, object, value }: Deletion): string | undefined {
@@ -76,7 +90,7 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   const { object, problem } = readObject(deletion.object && value);
   if (object === undefined) return problem === 'encrypted' ? 'encrypted' : 'undecodable';
   if (isNamed(deletion, names)) return secretOmission;
-  if (isNoise(deletion)) return 'created-by-controller';
+  if (isRecreatedByController(deletion)) return 'created-by-controller';
   if (isReclaimed(object)) return 'storage-deleted';
   // A Job that fails while its namespace is terminating has only lost its pods.
   const hasSucceeded = hasFinished(readObject(lastValue).object, ['Complete', 'SuccessCriteriaMet']);
@@ -94,13 +108,13 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, output: stri
     const manifest = buildManifest(object);
     if (findOwners(object).length > 0) addRemark(plan, 'owner-removed', deletion);
     if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
-    if (findField(object.spec, 'clusterIP') !== findField(manifest.spec, 'clusterIP'))
+    if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
       addRemark(plan, 'new-address', deletion);
     if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
     if (!planVolumeBinding(plan, history, deletion)) Reflect.deleteProperty(manifest.spec ?? {}, 'volumeName');
     const comments = [
       ...(deletion.isPossiblyOutdated ? ['# Possibly outdated: later changes may be missing from the history.\n'] : []),
-      ...unknownFields.map((path) => `# The field ${JSON.stringify(path)} is missing: raft does not know it.\n`),
+      ...unknownFields.map((path) => `# The field ${quoteYamlString(path)} is missing: raft does not know it.\n`),
     ];
     return { manifest, text: `---\n${comments.join('')}${formatYamlDocument(manifest)}` };
   });
@@ -115,12 +129,17 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, output: stri
     plan.commands.push(`kubectl apply --server-side --field-manager=undelete -f ${quoteShellArg(path)}`);
     if (part === definitions) plan.commands.push(`kubectl wait --for=condition=established -f ${quoteShellArg(path)}`);
   }
-  // What is applied to a terminating object is deleted with it.
-  for (const { end, object, container } of plan.written) {
-    if (Number.isFinite(end) || object === undefined || container !== undefined) continue;
-    const target = [`${object.resource}/${object.name}`, ...(object.namespace ? ['-n', object.namespace] : [])];
-    plan.commands.unshift(`kubectl wait --for=delete --timeout=10m ${target.map(quoteShellArg).join(' ')}`);
-  }
+}
+
+/** What is applied to a terminating object is deleted with it. Waiting for a container covers its contents. */
+function listWaitCommands(written: readonly Deletion[]): readonly string[] {
+  const terminating = new Set(written.filter(({ end }) => !Number.isFinite(end)));
+  return [...terminating].flatMap(({ object, container }) => {
+    if (object === undefined || (container !== undefined && terminating.has(container))) return [];
+    const { resource, group, name, namespace } = object;
+    const target = [`${resource}${group ? `.${group}` : ''}/${name}`, ...(namespace ? ['-n', namespace] : [])];
+    return `kubectl wait --for=delete --timeout=10m ${target.map(quoteShellArg).join(' ')}`;
+  });
 }
 
 /** Adds the command that lets a claim bind its volume again. Returns false if the claim needs a new volume. */
@@ -129,12 +148,13 @@ function planVolumeBinding(plan: UndeletePlan, { existing }: DeletionHistory, cl
   if (key === undefined || plan.written.some((each) => each.key === key)) return true;
   const volume = readObject(existing.get(key)?.value).object;
   const [uid, namespace, name] = ['uid', 'namespace', 'name'].map((each) => findField(volume?.spec, 'claimRef', each));
-  if (volume !== undefined && uid === undefined) return true;
+  if (volume !== undefined && name === undefined) return true;
   // The uid can differ, because the volume may have belonged to a later claim of the same name.
   if (namespace !== claim.object?.namespace || name !== claim.object?.name) {
     addRemark(plan, 'volume-lost', claim);
     return false;
   }
+  if (typeof uid !== 'string') return true;
   if (isReclaimed(volume)) addRemark(plan, 'volume-at-risk', claim);
   // The test keeps the command from taking the volume from a claim that has bound it since.
   const patch = JSON.stringify([

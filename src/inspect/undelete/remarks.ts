@@ -17,7 +17,8 @@ export const REMARKS = {
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
   'new-address': 'New addresses: %.\nUpdate the DNS records and firewalls that have the old IPs or node ports.',
   'starts-again': 'Not finished: %.\nThese Jobs start from the beginning. To prevent that, remove them from the file.',
-  'volume-lost': 'New volumes: %.\nThe old ones are deleted or in use. Restore the data from a backup of the storage.',
+  'volume-lost':
+    'New volumes: %.\nThe old ones are deleted, in use, or not in these files. Check with kubectl get pv.\nIf they are gone, restore the data from a backup of the storage.',
   'volume-at-risk': 'At risk: %.\nTheir volumes have the reclaim policy Delete. Check that the storage still exists.',
 } as const;
 

@@ -4,8 +4,8 @@ import { createUsageError } from '../../lib/errors.ts';
 import type { ReplayReadOptions, ReplaySource } from '../replay/log-replay.ts';
 import { decodeObjectMetadata } from '../systems/etcd/kubernetes/find-writer.ts';
 import { type Deletion, type DeletionHistory, readDeletions } from './deletions.ts';
-import { hasKubectlName, isContainer } from './object-key.ts';
-import { findOwners, readObject } from './stored-object.ts';
+import { hasKubectlName, isContainer, isNamespace, parseObjectKey } from './object-key.ts';
+import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
 
 export interface UndeleteRequest {
   /** Objects such as `deployment/api`, or keys. */
@@ -23,7 +23,12 @@ export async function readSelected(source: ReplaySource, request: UndeleteReques
   const candidates = selectInScope(await readDeletions(source, () => false, options), { ...request, until: undefined });
   const needed = candidates.filter(({ object }) => object !== undefined || request.output !== undefined);
   const keys = new Set(needed.map(({ key }) => key));
-  const history = await readDeletions(source, (key) => keys.has(key) || key.includes('/persistentvolumes/'), options);
+  // Only its value shows that an object is still terminating, so the first pass cannot find a named one.
+  const needsValue = (key: string) =>
+    keys.has(key) ||
+    key.includes('/persistentvolumes/') ||
+    isNamed({ key, object: parseObjectKey(key) }, request.names);
+  const history = await readDeletions(source, needsValue, options);
   return { history, selected: selectByName(selectInScope(history, request), request.names) };
 }
 
@@ -36,7 +41,7 @@ function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteR
     const { key, object } = deletion;
     // The objects of a namespace go with it, even if its deletion took until after `--until`.
     const { earliest, latest } = (deletion.container ?? deletion).start;
-    const ownNamespace = object?.resource === 'namespaces' ? object.name : object?.namespace;
+    const ownNamespace = isNamespace(object) ? object?.name : object?.namespace;
     return (
       latest >= range.from &&
       earliest <= (range.to ?? earliest) &&
@@ -47,10 +52,11 @@ function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteR
   });
 }
 
-/** A name also selects what was deleted with that object: its contents, and the objects that it owned. */
+/** The name of an object, unlike a key, also selects what was deleted with it: its contents, and what it owned. */
 function selectByName(deletions: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
   if (names.length === 0) return deletions;
-  const matches = (each: Deletion | undefined) => each !== undefined && names.some((name) => hasName(each, name));
+  const matches = (each: Deletion | undefined) =>
+    names.some((name) => each?.object && hasKubectlName(each.object, name));
   const selected = new Set(deletions.filter((each) => matches(each) || matches(each.container)));
   const dependents = new Map<unknown, Deletion[]>();
   for (const deletion of deletions)
@@ -60,15 +66,20 @@ function selectByName(deletions: readonly Deletion[], names: readonly string[]):
   for (const { value, start } of selected)
     for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])
       if (dependent.end >= start.earliest) selected.add(dependent);
-  return deletions.filter((each) => selected.has(each));
+  return deletions.filter((each) => selected.has(each) || names.includes(each.key));
+}
+
+/** Leaves out the objects that controllers create again, unless the user asks for them or for their kind. */
+export function selectListed(selected: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
+  return selected.filter((each) => names.some((name) => hasName(each, name)) || !isRecreatedByController(each));
 }
 
 /** Whether the user asks for this very object, and not for its kind or its namespace. */
-export function isNamed(deletion: Deletion, names: readonly string[]): boolean {
+export function isNamed(deletion: Pick<Deletion, 'key' | 'object'>, names: readonly string[]): boolean {
   return names.some((name) => name.includes('/') && hasName(deletion, name));
 }
 
-function hasName({ key, object }: Deletion, name: string): boolean {
+function hasName({ key, object }: Pick<Deletion, 'key' | 'object'>, name: string): boolean {
   return key === name || (object !== undefined && hasKubectlName(object, name));
 }
 
@@ -77,14 +88,15 @@ function hasName({ key, object }: Deletion, name: string): boolean {
  * meant to go, so they need a name or `--since`. Errors: `usage`.
  */
 export function chooseLastDeletions(selected: readonly Deletion[], { names, since }: UndeleteRequest) {
-  const groups = selected.map((each) => each.container ?? each).filter(({ object }) => isContainer(object));
-  const lastGroups = new Map(
-    groups.toSorted((a, b) => a.start.latest - b.start.latest).map((each) => [each.key, each]),
+  const containers = selected.map((each) => each.container ?? each).filter(({ object }) => isContainer(object));
+  const lastContainers = new Map(
+    containers.toSorted((a, b) => a.start.latest - b.start.latest).map((each) => [each.key, each]),
   );
   const isEarlier = (deletion: Deletion) =>
     since === undefined &&
     !isNamed(deletion, names) &&
-    deletion.object?.containerKeys.some((key) => deletion.end < (lastGroups.get(key)?.start.earliest ?? 0)) === true;
+    deletion.object?.containerKeys.some((key) => deletion.end < (lastContainers.get(key)?.start.earliest ?? 0)) ===
+      true;
   const last = [...new Map(selected.map((each) => [each.key, each])).values()];
   for (const name of names) {
     const namespaces = new Set(last.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));

@@ -29,8 +29,8 @@ export function findBuiltInKind({ apiVersion, kind }: JsonObject): string | unde
 }
 
 /** Whether Kubernetes or an operator creates the object again by itself. */
-export function isNoise({ object: key, value }: Deletion): boolean {
-  const { object } = readObject(key && value);
+export function isRecreatedByController(deletion: Deletion): boolean {
+  const { object } = readObject(deletion.object && deletion.value);
   if (object === undefined) return false;
   const controller = findOwners(object).find((owner) => owner.controller === true);
   const name = findField(object, 'metadata', 'name');

@@ -60,3 +60,7 @@ it('never overwrites a file', async () => {
   expect((await undelete('deployment/api', '--output', path)).code).toBe(73);
   expect([readdirSync(directory), readFileSync(path, 'utf8')]).toEqual([['api.yaml'], 'mine']);
 });
+
+it('lists objects that controllers create again if the user asks for their kind', async () => {
+  expect((await undelete('replicasets')).stdout).toContain('replicaset default/api-');
+});

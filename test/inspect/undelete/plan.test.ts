@@ -136,3 +136,54 @@ it.each([
   expect(text.match(/\n\n\n/g)).toHaveLength(2);
   expect(commands[0]).toMatch(/^awk /);
 });
+
+it('does not take a custom resource with the plural "namespaces" for a namespace', async () => {
+  const key = '/registry/servicebus.azure.com/namespaces/shop/bus';
+  expect((await plan([put(key, encode('Bus')), remove(key)])).written).toEqual([key]);
+});
+
+it('finds a named object that is still terminating, and waits for it in its group', async () => {
+  const key = '/registry/serving.knative.dev/services/shop/a';
+  const entries = [put(key, encode('Widget')), put(key, encode('Widget', {}, TERMINATING))];
+  const { commands } = await plan(entries, { names: ['service/a'] });
+  expect(commands[0]).toBe('kubectl wait --for=delete --timeout=10m services.serving.knative.dev/a -n shop');
+});
+
+it('writes a key for etcdctl, also if its object owned others', async () => {
+  const child = encode('ConfigMap', {}, { ownerReferences: [{ uid: '1' }] });
+  const entries = [put(MAP_A, encode('ConfigMap', {}, { uid: '1' })), put(MAP_B, child), remove(MAP_A), remove(MAP_B)];
+  expect(await plan(entries, { names: [MAP_A] })).toMatchObject({
+    written: [MAP_A],
+    commands: ['etcdctl txn < out.yaml'],
+  });
+});
+
+it('does not bring back the old volume of a claim that exists again', async () => {
+  const [key, volume] = ['/registry/persistentvolumeclaims/shop/data', '/registry/persistentvolumes/pv'];
+  const claim = (volumeName: string) => put(key, encode('PersistentVolumeClaim', { spec: { volumeName } }));
+  const entries = [put(volume, encode('PersistentVolume')), claim('pv'), remove(key), remove(volume), claim('new')];
+  expect((await plan(entries)).written).toEqual([]);
+});
+
+it('does not tie a claim to a volume that is reserved for another', async () => {
+  const key = '/registry/persistentvolumeclaims/shop/data';
+  const volume = encode('PersistentVolume', { spec: { claimRef: { namespace: 'shop', name: 'other' } } });
+  const claim = encode('PersistentVolumeClaim', { spec: { volumeName: 'pv' } });
+  const { remarks } = await plan([put('/registry/persistentvolumes/pv', volume), put(key, claim), remove(key)]);
+  expect(remarks).toEqual({ 'volume-lost': [key] });
+});
+
+it('reports a new node port, also if the cluster IP stays', async () => {
+  const key = '/registry/services/specs/shop/a';
+  const managedFields = [{ fieldsV1: { 'f:spec': { 'f:clusterIP': {} } } }];
+  const spec = { clusterIP: '10.0.0.2', ports: [{ port: 80, nodePort: 30001 }] };
+  const { remarks } = await plan([put(key, encode('Service', { spec }, { managedFields })), remove(key)]);
+  expect(remarks).toEqual({ 'new-address': [key] });
+});
+
+it('does not write the value of an older object whose key another took in a gap', async () => {
+  const version = (uid: string, metadata = {}) =>
+    put(MAP_A, encode('ConfigMap', { data: { uid } }, { uid, ...metadata }));
+  const entries = [version('1'), version('1', TERMINATING), GAP, version('2', TERMINATING), remove(MAP_A)];
+  expect((await plan(entries)).readObjects()).toMatchObject([{ data: { uid: '2' } }]);
+});

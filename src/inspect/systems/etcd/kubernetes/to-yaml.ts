@@ -60,9 +60,14 @@ const QUOTED_STRING: ScalarTag = {
       // In a block, white space at either end depends on the indentation and on the text that follows.
       /^\s|\n[ \t]*\n$|[ \t]$/.test(value)),
   resolve: (text) => text,
-  stringify: ({ value }) =>
-    JSON.stringify(value).replace(UNPRINTABLE_PATTERN, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  stringify: ({ value }) => quoteYamlString(String(value)),
 };
+
+/** The result has one line, also for a parser of YAML 1.1. */
+export function quoteYamlString(text: string): string {
+  const escapeCharacter = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(text).replace(UNPRINTABLE_PATTERN, escapeCharacter);
+}
 
 /** Formats an object in kubectl's layout. The text ends with a newline, and has no `---`. */
 export function formatYamlDocument(object: JsonObject): string {
