@@ -22,14 +22,16 @@ export function replaceProtoFields(
   return concatBytes([...pieces, message.subarray(copiedUntilOffset)]);
 }
 
-/** Encodes a length-delimited field. */
-export function encodeProtoField(field: number, value: Uint8Array): Uint8Array {
-  return concatBytes([encodeVarint(field * 8 + 2), encodeVarint(value.length), value]);
+/** Encodes an integer or a length-delimited field. */
+export function encodeProtoField(field: number, value: Uint8Array | bigint): Uint8Array {
+  return typeof value === 'bigint'
+    ? concatBytes([encodeVarint(field * 8), encodeVarint(value)])
+    : concatBytes([encodeVarint(field * 8 + 2), encodeVarint(value.length), value]);
 }
 
-function encodeVarint(value: number): Uint8Array {
+function encodeVarint(value: number | bigint): Uint8Array {
   const bytes: number[] = [];
-  let rest = value;
-  for (; rest > 127; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
-  return Uint8Array.from([...bytes, rest]);
+  let rest = BigInt(value);
+  for (; rest > 127n; rest >>= 7n) bytes.push(Number(rest & 127n) + 128);
+  return Uint8Array.from([...bytes, Number(rest)]);
 }

@@ -126,11 +126,14 @@ command is read-only and works while a node is writing.`;
   async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags): Promise<void> {
     const { formatItemAsYaml } = await import('../../cli/log/state-yaml.ts');
     const masker = this.createMasker(flags);
+    let hasWritten = false;
     for (const item of items) {
       const { text, warning } = formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
       await this.write(text);
       this.note(warning);
+      hasWritten ||= text !== '';
     }
+    if (!hasWritten) throw new RaftError('answered-no', 'There is no object to print.');
   }
 
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {

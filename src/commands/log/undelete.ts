@@ -69,6 +69,8 @@ is 3 if there is nothing to list or write. The command changes neither the data 
       readSelected(source, request, { progress: await createLogProgress(location, update) }),
     );
     this.note(history.note);
+    if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
+      this.note('Keys that may have expired with their lease are left out, unless you name them.');
     if (output === undefined || selected.length === 0) {
       const listed = selectListed(selected, request.names);
       const rows = [...listDeletions(listed, history, !isChosen && !this.jsonEnabled())];

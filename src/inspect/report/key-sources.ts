@@ -1,13 +1,12 @@
 // The two ways to read a state for `diffKeys`: straight from etcd's database, or by replaying any log.
 
 import { decodeUtf8, encodeUtf8, toBytes } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
 import { readBoltPage } from '../../logfmt/containers/bbolt-pages.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
 import type { KeyState, KeyStateItem } from '../replay/key-state.ts';
+import { createUnreadableFileError } from '../source/foreign/etcd-past.ts';
 import { runFileParser } from '../source/foreign/server-files.ts';
 import { readBytes } from '../source/log-file.ts';
 import { formatEtcdId } from '../systems/etcd/describe-entry.ts';
@@ -70,9 +69,7 @@ async function readDatabase<T>(
 }
 
 function throwUnreadable(name: string): never {
-  throw new RaftError('damaged', `${name} is damaged, or etcd keeps writing to it.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}`, 'If etcd is running, use etcdctl snapshot save.'],
-  });
+  throw createUnreadableFileError(name);
 }
 
 export function createDatabaseSource(file: DatabaseFile, revision: number): KeySource {

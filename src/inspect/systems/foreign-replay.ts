@@ -20,6 +20,8 @@ export interface ForeignChange extends NamespacedKey {
   readonly isInDeletedRange?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
+  /** Whether the key had a lease of etcd before the change. */
+  readonly hadLease?: boolean;
   /** Whether the old or the new value is a secret. */
   readonly isSecret?: boolean;
   /** Set if secrets elsewhere in the entry do not make the values secret, and this masks those inside them. */

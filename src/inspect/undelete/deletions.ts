@@ -89,8 +89,12 @@ class DeletionTracker {
     this.#position++;
     if (effect.time !== undefined) this.#times.addHint(BigInt(this.#position), effect.time);
     // The only request that deletes keys without naming them is the revocation of a lease.
+    // A database, whose entries have no term, does not record the request: a key with a lease may have expired.
     const isLeaseExpiry =
-      effect.changes[0]?.after === null && decodeEtcdRequest(frame.command)?.operation.type === 'other';
+      effect.changes[0]?.after === null &&
+      (frame.term === 0n
+        ? effect.changes.every(({ hadLease }) => hadLease)
+        : decodeEtcdRequest(frame.command)?.operation.type === 'other');
     for (const change of effect.changes) if (!change.isInDeletedRange) this.#apply(change, effect, isLeaseExpiry);
     for (const change of effect.changes)
       if (change.isInDeletedRange)

@@ -16,7 +16,7 @@ describe('a backup of etcd', () => {
 
   it('leaves Secrets out of YAML unless they are asked for', async () => {
     const args = ['log', 'state', BACKUP, '--prefix', '/registry/secrets/', '--format', 'yaml'];
-    expect(await raft(args)).toMatchObject({ stdout: '', stderr: expect.stringContaining('add --secrets') });
+    expect(await raft(args)).toMatchObject({ code: 3, stdout: '', stderr: expect.stringContaining('add --secrets') });
     expect((await raft([...args, '--secrets'])).stdout).toContain('kind: Secret');
   });
 

@@ -6,7 +6,7 @@ import { diffLogs } from '../../../src/inspect/report/diff.ts';
 import { maySplitFrom } from '../../../src/inspect/report/log-standing.ts';
 import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../../src/inspect/report/recovery-source.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
-import { unpackHashicorpServers } from '../../support/hashicorp-servers.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { TempDir } from '../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
@@ -17,7 +17,7 @@ const N1_PEERS = `'[{"id":"c21432b3-5b4d-1f09-6251-adaa54ff2226","address":"127.
 let dir: TempDir;
 beforeEach(async () => {
   dir = await TempDir.make();
-  unpackHashicorpServers(dir.path);
+  unpackFixture('hashicorp-servers.tar.br', dir.path);
 });
 afterEach(() => dir[Symbol.asyncDispose]());
 

@@ -99,11 +99,11 @@ export class EtcdPast {
     const [{ path: logPath }] = location.segments;
     const databasePath = isRevisionLog(location) ? logPath : join(dirname(logPath), ETCD_DATABASE_PATH);
     const database = await survey(databasePath, isRevisionLog(location) ? location.path : databasePath);
-    if (database === undefined && isRevisionLog(location)) throw createUnreadableError(location.path);
+    if (database === undefined && isRevisionLog(location)) throw createUnreadableFileError(location.path);
     const backups: PastFile[] = [];
     for (const { path, name } of location.backups ?? []) {
       const backup = await survey(path, name);
-      if (backup === undefined) throw createUnreadableError(name);
+      if (backup === undefined) throw createUnreadableFileError(name);
       const stranger = [database, ...backups].find((other) => other !== undefined && !isSameCluster(backup, other));
       if (stranger !== undefined) throw createOtherHistoryError(name, stranger.name);
       backups.push(backup);
@@ -240,8 +240,11 @@ function createOtherHistoryError(backup: string, other: string): RaftError {
   );
 }
 
-function createUnreadableError(name: string): RaftError {
+export function createUnreadableFileError(name: string): RaftError {
   return new RaftError('damaged', `${name} is damaged, or it changes all the time.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}`],
+    suggestions: [
+      `raft log verify ${quoteShellArg(name)}`,
+      'If etcd is running, use a copy, or etcdctl snapshot save.',
+    ],
   });
 }

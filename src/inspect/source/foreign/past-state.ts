@@ -44,6 +44,7 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
   let currentRevision = base?.lastRevision ?? 1;
   if (revision === currentRevision) return { index: 0n, term: 0n, revision, items: replay.listItems() };
   try {
+    // Each batch has one entry, so the replay has not gone beyond it.
     for await (const [entry] of replay.batches) {
       currentRevision = entry?.effect.revision ?? currentRevision;
       if (entry === undefined || currentRevision !== revision) continue;

@@ -3,7 +3,7 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import type { ChangeHistoryRequest, ReplayedEntry } from '../../replay/log-replay.ts';
 import type { ForeignEffect, TimeHint } from '../../systems/foreign-replay.ts';
-import { locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
+import { createUnreadableFileError, locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
 import { readForeignBatches } from './read.ts';
 
 export interface ChangeEntry extends ReplayedEntry<ForeignEffect> {
@@ -73,7 +73,7 @@ async function* replayRevisions(
 ): Batches {
   const startRevision = Math.max(knownRevision, file.firstRevision);
   const replay = (await readPastKeys(file, needsValue, { revision: startRevision }))?.replay;
-  if (replay === undefined) return;
+  if (replay === undefined) throw createUnreadableFileError(file.name);
   const location = locateRevisions(file.path, file.name);
   // An entry without changes carries the state, because the file may have no later revision.
   const frame = { offset: 0, index: hidesIndexes ? 0n : BigInt(startRevision), term: 0n, command: EMPTY_BYTES };
@@ -84,7 +84,8 @@ async function* replayRevisions(
   let earlierTime: TimeHint | undefined;
   for await (const batch of readForeignBatches(location, { signal })) {
     yield batch.flatMap(({ segment, item }) => {
-      if (item.type === 'problem' || item.frame.index <= startRevision || item.frame.index > lastRevision) return [];
+      if (item.type === 'problem') throw createUnreadableFileError(file.name);
+      if (item.frame.index <= startRevision || item.frame.index > lastRevision) return [];
       const effect = replay.apply(item.frame, includesAllKeys);
       if (!hidesIndexes) return { segmentItem: { segment, item }, frame: item.frame, effect, isExact: true };
       // Without an index, the time of an entry cannot be estimated later from those of its neighbours.

@@ -83,7 +83,7 @@ async function needsPast(location: LogLocation, targetIndex: bigint | undefined)
   return targetIndex !== undefined && !(await beginsWithEmptyState(location));
 }
 
-export const ASK_FOR_ONE_KEY = 'Or ask for one key, which may be known: --value KEY';
+export const ASK_FOR_ONE_KEY = 'A single key may be known: raft log state … --value KEY';
 
 /** The files of an etcd do not show its whole state at some moment. A single key may still be known. */
 export class UnknownStateError extends RaftError {

@@ -1,9 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../../../src/inspect/replay/key-state.ts';
@@ -13,6 +11,7 @@ import { readKeyAt, readStateAt } from '../../../../src/inspect/source/foreign/p
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 
 const ALL = { needsValue: () => true };
 
@@ -31,8 +30,7 @@ function digest({ items }: KeyState): string {
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'raft-past-'));
-  const input = brotliDecompressSync(readFileSync(fixturePath('etcd/purged-history.tar.br')));
-  execFileSync('tar', ['-xf', '-', '-C', directory], { input });
+  unpackFixture('etcd/purged-history.tar.br', directory);
   member = await locateAnyLog(join(directory, 'm1'));
   withBackups = { ...member, backups: [toBackup('backup-2.db'), toBackup('backup-1.db')] };
 });

@@ -13,7 +13,7 @@ import { ConsulReplay } from '../../../../src/inspect/systems/hashicorp/consul/r
 import { Table, UndoJournal } from '../../../../src/inspect/systems/hashicorp/consul/tables.ts';
 import { HashicorpReplay } from '../../../../src/inspect/systems/hashicorp/program-replay.ts';
 import { toBytes } from '../../../../src/lib/bytes.ts';
-import { unpackHashicorpServers } from '../../../support/hashicorp-servers.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures');
@@ -130,7 +130,7 @@ describe('the history of a key in Consul', () => {
 
   it("shows values although their entries have the caller's token", async () => {
     await using dir = await TempDir.make();
-    unpackHashicorpServers(dir.path);
+    unpackFixture('hashicorp-servers.tar.br', dir.path);
     const source = await sourceIn(join(dir.path, 'consul-acl'));
     const { changes } = await readKeyHistory(source, 'config/db', { secrets: new SecretMasker(true) });
     expect((await collect(changes)).map(({ after }) => after)).toEqual(['one', 'two', null, 'four']);

@@ -72,20 +72,20 @@ function toRevisionEntry(records: readonly KeyRecord[]): LogEntry | undefined {
   if (last === undefined) return undefined;
   // In etcdserverpb.InternalRaftRequest: put = 4, delete = 5, transaction = 6. In RequestOp: put = 2, delete = 3.
   const encodeStep = (record: KeyRecord) =>
-    encodeProtoField(2, encodeProtoField(record.stored ? 2 : 3, encode(record)));
+    encodeProtoField(2, encodeProtoField(record.stored ? 2 : 3, encodeRequest(record)));
   const command =
     records.length === 1
-      ? encodeProtoField(last.stored ? 4 : 5, encode(last))
+      ? encodeProtoField(last.stored ? 4 : 5, encodeRequest(last))
       : encodeProtoField(6, concatBytes(records.map(encodeStep)));
   const earlierOffsets = records.slice(0, -1).map(({ offset }) => offset);
   const foreign = new ForeignDetails(() => decodeEtcdPayload(ENTRY_NORMAL, command), last.bytes, { earlierOffsets });
   return { offset: last.offset, index: BigInt(last.revision), term: 0n, command, foreign };
 }
 
-/** Encodes a PutRequest (key = 1, value = 2) or a DeleteRangeRequest. The lease is left out, as its grant is unknown. */
-function encode({ key, stored }: KeyRecord): Uint8Array {
-  const keyField = encodeProtoField(1, toKeyBytes(key));
-  return stored === undefined ? keyField : concatBytes([keyField, encodeProtoField(2, stored.value)]);
+/** Encodes a PutRequest (key = 1, value = 2, lease = 3) or a DeleteRangeRequest. */
+function encodeRequest({ key, stored }: KeyRecord): Uint8Array {
+  const fields = [toKeyBytes(key), ...(stored ? [stored.value] : []), ...(stored?.lease ? [stored.lease] : [])];
+  return concatBytes(fields.map((value, i) => encodeProtoField(i + 1, value)));
 }
 
 function decodeRecordAt(bytes: Uint8Array, offset: number): KeyRecord {

@@ -118,6 +118,7 @@ function toForeignChange(
     before: oldValue === UNKNOWN_VALUE ? null : oldValue,
     after: newValue === UNKNOWN_VALUE ? null : newValue,
     revisionBefore,
+    hadLease: (before?.lease ?? 0n) !== 0n,
     assumption,
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
     ...(coversKey === undefined ? {} : { isInDeletedRange: (keyText) => coversKey(toBinaryKey(encodeUtf8(keyText))) }),

@@ -1,0 +1,60 @@
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
+import { valueToText } from '../../../../src/inspect/replay/key-state.ts';
+import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
+import { readStateAt, type StateQuery } from '../../../../src/inspect/source/foreign/past-state.ts';
+import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
+
+async function open(member: string, backup?: string): Promise<LogLocation> {
+  const directory = temporaryDirectory();
+  unpackFixture('etcd/ambiguous.tar.br', directory);
+  const location = await locateAnyLog(join(directory, member));
+  return backup === undefined ? location : { ...location, backups: [{ name: backup, path: join(directory, backup) }] };
+}
+
+async function readValues(location: LogLocation, moment: Partial<StateQuery> = {}) {
+  const { items } = await readStateAt(location, { needsValue: () => true, ...moment });
+  return Object.fromEntries([...items].map(({ key, value }) => [key, valueToText(value)]));
+}
+
+async function blame(location: LogLocation, key: string) {
+  const rows = [];
+  for await (const row of (await readKeyHistory(createLogSource(location), key)).changes) rows.push(row);
+  return rows;
+}
+
+describe('a request that looks like the one that made a revision', () => {
+  it.each([
+    ['denied-put', 24n],
+    ['failed-swap', 17n],
+  ])('does not date the revision: %s', async (member, at) => {
+    const location = await open(member);
+    await expect(readValues(location, { at })).rejects.toMatchObject({ code: 'unsupported' });
+    expect(await readValues(location, { revision: 5 })).toMatchObject({ a: '1' });
+    expect((await blame(location, 'a'))[0]).toMatchObject({ index: '0', revision: '5', caller: null });
+  });
+
+  it('is not listed beside that revision', async () => {
+    expect(await blame(await open('lock'), 'l')).toMatchObject(['5', '6', '7', '8'].map((revision) => ({ revision })));
+  });
+});
+
+describe('a restored member', () => {
+  it('does not continue from its backup at the index of the old log', async () => {
+    expect(await readValues(await open('restored', 'restored-from.db'))).toEqual({
+      b: '0',
+      c: '0',
+      x: 'new',
+      y: 'new',
+    });
+  });
+
+  it('refuses a later backup of the old cluster', async () => {
+    const reading = readValues(await open('restored', 'abandoned.db'), { revision: 5 });
+    await expect(reading).rejects.toMatchObject({ message: expect.stringContaining('both sides of a restore') });
+  });
+});
