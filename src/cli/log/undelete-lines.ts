@@ -65,9 +65,12 @@ export function formatColumns(time: string, what: string): string {
 
 const NAMES_MAX = 3;
 
+/** Pods and ReplicaSets are many, and their generated names say little, so they come last. */
+const rankName = ({ object }: Deletion) => Number(object?.resource === 'pods' || object?.resource === 'replicasets');
+
 export function renderPlan({ format, written, remarks, files, commands }: UndeletePlan): string {
   const lines = Object.entries(REMARKS).flatMap(([code, text]) => {
-    const deletions = remarks.get(code as Remark) ?? [];
+    const deletions = (remarks.get(code as Remark) ?? []).toSorted((a, b) => rankName(a) - rankName(b));
     const rest = deletions.length > NAMES_MAX ? [`and ${deletions.length - NAMES_MAX} more`] : [];
     const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
     const [heading = '', ...advice] = text.split('\n');
@@ -75,13 +78,16 @@ export function renderPlan({ format, written, remarks, files, commands }: Undele
   });
   if (files.length > 0) {
     const count = pluralize(written.length, format === 'kubectl' ? 'object' : 'key');
+    const applicable = Object.entries(GENERAL_REMARKS.kubectl).flatMap(([resources, text]) =>
+      written.some(({ object }) => resources.split(' ').includes(object?.resource ?? '')) ? text : [],
+    );
     lines.unshift(`Wrote ${count} to ${files.map(({ path }) => path).join(' and ')}.`, '');
     lines.push(
-      ...GENERAL_REMARKS[format],
+      ...(format === 'kubectl' ? applicable : GENERAL_REMARKS.etcdctl),
       '',
       'To bring them back, run:',
       ...commands.map((command) => `  ${command}`),
     );
   }
-  return lines.map(escapeControlCharacters).join('\n');
+  return lines.map(escapeControlCharacters).join('\n').replace('\n\n\n', '\n\n');
 }

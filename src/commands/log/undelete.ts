@@ -13,6 +13,8 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 
+const BACKUP_ADVICE = 'To look further back, add a backup from before the deletion: --backup FILE';
+
 export class LogUndelete extends LogCommand {
   static override summary = 'List what was deleted from etcd or Kubernetes, and write a file that brings it back.';
 
@@ -62,7 +64,7 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     const source = createLogSource(location);
     if (source.system !== 'etcd') throw new RaftError('unsupported', `${args.log} is not data of etcd.`);
     this.note(describeTimeFlags({ since, until }));
-    const { readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
+    const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
     const { planUndelete } = await import('../../inspect/undelete/plan.ts');
     const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
     const { history, selected } = await withThroughputBar('Replaying', async ({ update }) =>
@@ -71,14 +73,21 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     this.note(history.note);
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
+    const unmatched = listUnmatchedNames(selected, request.names).join(', ');
+    if (unmatched !== '')
+      throw new RaftError('answered-no', `The known history of ${args.log} has no deletion of ${unmatched}.`, {
+        suggestions: ['Name a Kubernetes object as KIND/NAME, such as deployment/api.', BACKUP_ADVICE],
+      });
     if (output === undefined || selected.length === 0) {
       const listed = selectListed(selected, request.names);
       const rows = [...listDeletions(listed, history, !isChosen && !this.jsonEnabled())];
       if (rows.length > 0 && !this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
       for (const { json, line } of rows) await this.writeResult(json, () => line);
+      if (!this.jsonEnabled() && rows.some(({ line }) => /^[~>]/.test(line)))
+        this.note('~ marks an estimated time. > means at some point after that time.');
       if (rows.length > 0) return;
       throw new RaftError('answered-no', `The known history of ${args.log} has no such deletion.`, {
-        suggestions: ['To look further back, add a backup from before the deletion: --backup FILE'],
+        suggestions: [BACKUP_ADVICE],
       });
     }
     const plan = planUndelete(history, selected, { ...request, output });

@@ -60,6 +60,16 @@ export function buildManifest(object: JsonObject): JsonObject {
   return manifest;
 }
 
+/** Server-side apply rejects a list with two items of one key, such as a repeated variable, which other writes allow. */
+export function hasDuplicateEntries(json: unknown): boolean {
+  if (!Array.isArray(json)) return isRecord(json) && Object.values(json).some(hasDuplicateEntries);
+  const keys = json.filter(isRecord).flatMap(({ containerPort, port, protocol, mountPath, ip, name }) => {
+    const key = containerPort ?? port ?? mountPath ?? ip ?? name;
+    return key === undefined ? [] : JSON.stringify([key, protocol]);
+  });
+  return new Set(keys).size < keys.length || json.some(hasDuplicateEntries);
+}
+
 /**
  * What an object needs comes before it; `*` stands for workloads and all other kinds. A LimitRange must give its defaults
  * to new pods. A new quota, or a webhook whose server is not back yet, would reject the objects after it.

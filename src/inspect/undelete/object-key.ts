@@ -47,6 +47,10 @@ export function isContainer(object: ObjectKey | undefined): boolean {
   return isNamespace(object) || object?.resource === 'customresourcedefinitions';
 }
 
+export function isCustomResource(object: ObjectKey | undefined): boolean {
+  return object?.group !== undefined && !['apiextensions.k8s.io', 'apiregistration.k8s.io'].includes(object.group);
+}
+
 /** The resources that Kubernetes creates and deletes all the time, for its own bookkeeping. */
 const TRANSIENT_RESOURCES = new Set(
   `events leases masterleases peerserverleases leasecandidates ipaddresses certificatesigningrequests volumeattachments

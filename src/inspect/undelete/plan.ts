@@ -6,14 +6,17 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { formatYamlDocument, quoteYamlString } from '../systems/etcd/kubernetes/to-yaml.ts';
 import { isKubernetesSecret } from '../systems/etcd/secrets.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
-import { buildManifest, rankForApply } from './manifest.ts';
+import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
+import { isCustomResource } from './object-key.ts';
 import type { Remark } from './remarks.ts';
 import { chooseLastDeletions, isNamed, type UndeleteRequest } from './select.ts';
 import {
   findBuiltInKind,
+  findController,
   findField,
   findOwners,
   hasFinished,
+  isPlainDefaultAccount,
   isRecreatedByController,
   readObject,
 } from './stored-object.ts';
@@ -39,14 +42,19 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
   for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
   const wanted = new Map(chosen.map((each) => [each.key, each]));
+  const chosenSet = new Set(chosen);
   // A loop over a map also visits the items that it adds.
   for (const deletion of wanted.values()) {
-    const omission = history.existing.has(deletion.key) ? 'exists-again' : findOmission(deletion, request, isRaw);
+    const existing = history.existing.get(deletion.key);
+    // Server-side apply adds the settings to the account that Kubernetes has created in the meantime.
+    const isReplaced = existing !== undefined && (isRaw || !isPlainDefaultAccount(readObject(existing.value).object));
+    const omission = isReplaced ? 'exists-again' : findOmission(deletion, request, isRaw);
     if (omission !== undefined) {
       addRemark(plan, omission, deletion);
       continue;
     }
     plan.written.push(deletion);
+    if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
     if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
     for (const key of isRaw ? [] : listRequiredKeys(deletion)) {
       const required = lastDeletions.get(key);
@@ -91,6 +99,9 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   if (object === undefined) return problem === 'encrypted' ? 'encrypted' : 'undecodable';
   if (isNamed(deletion, names)) return secretOmission;
   if (isRecreatedByController(deletion)) return 'created-by-controller';
+  // An operator would create these with a new password, or with an empty volume.
+  const hasData = ['Secret', 'PersistentVolumeClaim'].includes(findBuiltInKind(object) ?? '');
+  if (findController(object) !== undefined && !hasData) return 'owned-by-operator';
   if (isReclaimed(object)) return 'storage-deleted';
   // A Job that fails while its namespace is terminating has only lost its pods.
   const hasSucceeded = hasFinished(readObject(lastValue).object, ['Complete', 'SuccessCriteriaMet']);
@@ -110,6 +121,9 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, output: stri
     if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
     if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
       addRemark(plan, 'new-address', deletion);
+    if (isCustomResource(deletion.object) && !isDeepStrictEqual(object.status ?? {}, manifest.status ?? {}))
+      addRemark(plan, 'status-removed', deletion);
+    if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
     if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
     if (!planVolumeBinding(plan, history, deletion)) Reflect.deleteProperty(manifest.spec ?? {}, 'volumeName');
     const comments = [

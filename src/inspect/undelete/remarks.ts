@@ -1,6 +1,10 @@
 /** Why a deleted key is not written, or how it differs. `%` stands for the names. The codes appear in JSON. */
 export const REMARKS = {
-  'created-by-controller': 'Left out: %.\nTheir controllers create them again. To write one anyway, name it.',
+  needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
+  'created-by-controller':
+    'Left out: %.\nTheir controllers create them again. To write one anyway, name it.\nThe rollout history of a Deployment is not restored.',
+  'owned-by-operator':
+    'Left out: %.\nAn operator controlled them, and may not create them again. If one stays missing, name it.',
   finished: 'Left out: %.\nThey had finished. To run one again, name it.',
   'possibly-finished': 'Left out: %.\nThey may have finished in a gap of the history. To run one again, name it.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
@@ -11,10 +15,15 @@ export const REMARKS = {
   undecodable: 'Left out: %.\nraft cannot write them for kubectl. To write them for etcdctl, use --prefix.',
   'unknown-value': 'Left out: %.\nTheir values are unknown. Add a backup from before the deletion: --backup FILE.',
   'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',
-  'storage-deleted': 'Left out: %.\nTheir reclaim policy was Delete. If the storage of one still exists, name it.',
+  'storage-deleted':
+    'Left out: %.\nTheir reclaim policy was Delete. If the storage of one still exists, name it.\nApply it before its claim.',
   'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file name these.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
+  'status-removed':
+    'Without status: %.\nIf an operator needs the old one, read it from before the deletion (--json shows the keys):\nraft log state DATA --at TIME --prefix KEY --format yaml',
+  'duplicate-entries':
+    'Repeated list items: %.\nIf kubectl rejects them for "duplicate entries", run kubectl create -f on the same file.',
   'new-address': 'New addresses: %.\nUpdate the DNS records and firewalls that have the old IPs or node ports.',
   'starts-again': 'Not finished: %.\nThese Jobs start from the beginning. To prevent that, remove them from the file.',
   'volume-lost':
@@ -24,12 +33,14 @@ export const REMARKS = {
 
 export type Remark = keyof typeof REMARKS;
 
+/** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */
 export const GENERAL_REMARKS = {
-  kubectl: [
-    'All objects get new uids, so old tokens of service accounts stay invalid. Give their clients new ones.',
-    'etcd does not have the data in volumes. Unless a volume was retained, restore it from a backup of the storage.',
-    'If kubectl rejects an object for "duplicate entries", run kubectl create -f on the same file.',
-  ],
+  kubectl: {
+    'namespaces serviceaccounts': 'Service accounts get new uids, so old tokens stay invalid. Give clients new ones.',
+    persistentvolumes: 'If the claim of a volume is in another file, apply the volume first.',
+    persistentvolumeclaims:
+      'etcd does not have the data in volumes. Unless a volume was retained, restore it from a backup of the storage.',
+  },
   etcdctl: [
     'All keys get new revisions, and no leases.',
     'If a key exists again, its transaction prints FAILURE and writes nothing. Then start over with the current data.',

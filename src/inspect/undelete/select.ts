@@ -42,11 +42,12 @@ function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteR
     // The objects of a namespace go with it, even if its deletion took until after `--until`.
     const { earliest, latest } = (deletion.container ?? deletion).start;
     const ownNamespace = isNamespace(object) ? object?.name : object?.namespace;
+    const isNamedClusterWide = ownNamespace === undefined && names.some((name) => hasName(deletion, name));
     return (
       latest >= range.from &&
       earliest <= (range.to ?? earliest) &&
       key.startsWith(prefix) &&
-      (namespace === undefined || namespace === ownNamespace) &&
+      (namespace === undefined || namespace === ownNamespace || isNamedClusterWide) &&
       (names.includes(key) || (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
     );
   });
@@ -72,6 +73,11 @@ function selectByName(deletions: readonly Deletion[], names: readonly string[]):
 /** Leaves out the objects that controllers create again, unless the user asks for them or for their kind. */
 export function selectListed(selected: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
   return selected.filter((each) => names.some((name) => hasName(each, name)) || !isRecreatedByController(each));
+}
+
+/** Lists the names that select nothing, such as `api` in `deployment api`. */
+export function listUnmatchedNames(selected: readonly Deletion[], names: readonly string[]): readonly string[] {
+  return names.filter((name) => !selected.some((each) => hasName(each, name) || hasName(each.container ?? each, name)));
 }
 
 /** Whether the user asks for this very object, and not for its kind or its namespace. */

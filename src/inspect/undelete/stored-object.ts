@@ -28,20 +28,38 @@ export function findBuiltInKind({ apiVersion, kind }: JsonObject): string | unde
   return /^(?:[^.]*|.*\.k8s\.io\/.*)$/.test(String(apiVersion)) ? String(kind) : undefined;
 }
 
-/** Whether Kubernetes or an operator creates the object again by itself. */
+export function findController(object: JsonObject): JsonObject | undefined {
+  return findOwners(object).find((owner) => owner.controller === true);
+}
+
+/** Whether this is the account `default` as Kubernetes creates it. Its `managedFields` do not record later changes. */
+export function isPlainDefaultAccount(object: JsonObject | undefined): boolean {
+  if (object?.kind !== 'ServiceAccount' || findField(object.metadata, 'name') !== 'default') return false;
+  const secrets = findList(object, 'secrets').map((each) => String(findField(each, 'name')));
+  return (
+    (object.imagePullSecrets ?? object.automountServiceAccountToken) === undefined &&
+    (findField(object.metadata, 'labels') ?? findField(object.metadata, 'annotations')) === undefined &&
+    secrets.every((name) => name.startsWith('default-token-'))
+  );
+}
+
+const CHILD_KINDS = /^(?:Pod|ReplicaSet|ControllerRevision|Job|EndpointSlice|PersistentVolumeClaim|ResourceClaim)$/;
+
+/** Whether Kubernetes creates the object again by itself. Nothing shows whether an operator does. */
 export function isRecreatedByController(deletion: Deletion): boolean {
   const { object } = readObject(deletion.object && deletion.value);
   if (object === undefined) return false;
-  const controller = findOwners(object).find((owner) => owner.controller === true);
+  const controller = findController(object);
   const name = findField(object, 'metadata', 'name');
   const kind = findBuiltInKind(object);
-  // A controller would create these with a new password, or with an empty volume.
-  if (kind === 'Secret' || (kind === 'PersistentVolumeClaim' && controller?.kind !== 'Pod')) return false;
+  // A StatefulSet would create its claim with an empty volume.
+  if (kind === 'PersistentVolumeClaim' && controller?.kind !== 'Pod') return false;
   if (kind === 'ConfigMap' && (name === 'kube-root-ca.crt' || name === 'openshift-service-ca.crt')) return true;
   if (findField(object.metadata, 'labels', 'kube-aggregator.kubernetes.io/automanaged') !== undefined) return true;
   const managers = findList(object, 'metadata', 'managedFields').map((entry) => findField(entry, 'manager'));
-  if (kind === 'ServiceAccount' && name === 'default' && managers.length === 0) return true;
-  return controller !== undefined || (kind === 'Endpoints' && managers.includes('kube-controller-manager'));
+  if (isPlainDefaultAccount(object) || (kind === 'Endpoints' && managers.includes('kube-controller-manager')))
+    return true;
+  return controller !== undefined && findBuiltInKind(controller) !== undefined && CHILD_KINDS.test(kind ?? '');
 }
 
 /** Tests whether a Job or Pod has ended with one of the outcomes. */

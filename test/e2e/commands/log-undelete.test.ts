@@ -43,14 +43,31 @@ it('writes a namespace as it was before its deletion began, in an order that wor
   expect(readFileSync(path, 'utf8')).not.toMatch(/ (?:uid|deletionTimestamp|clusterIP|managedFields):|bind-completed/);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(stdout).toContain('Left out: job shop/migrate.');
+  expect(stdout).not.toMatch(/^Left out: .*(?:pod|replicaset) /m);
+  expect(stdout).toMatch(/old tokens.*\n.*data in volumes/);
   expect(stdout).toMatch(/kubectl patch pv pv-db .*\n {2}kubectl apply /);
 });
 
 it('writes Secrets only with --secrets, and adds the namespace that an object needs', async () => {
   const path = join(temporaryDirectory(), 'some.yaml');
   const { stdout } = await undelete('deploy/web', 'secrets/db', '--output', path, '--json');
-  expect(jsonLines(stdout)).toMatchObject([{ remarks: { 'needs-secrets': ['/registry/secrets/shop/db'] } }]);
+  expect(jsonLines(stdout)).toMatchObject([
+    { remarks: { needed: ['/registry/namespaces/shop'], 'needs-secrets': ['/registry/secrets/shop/db'] } },
+  ]);
   expect(readObjects(path)).toMatchObject([{ kind: 'Namespace' }, { kind: 'Deployment', spec: { replicas: 5 } }]);
+});
+
+it('reports a name that matches nothing', async () => {
+  const { code, stdout, stderr } = await undelete('deployment', 'api');
+  expect([code, stdout]).toEqual([3, '']);
+  expect(stderr).toMatch(/no deletion of api\.\n.*KIND\/NAME/);
+});
+
+it('explains only what applies', async () => {
+  const { stdout } = await undelete('deployment/api', '--output', join(temporaryDirectory(), 'api.yaml'));
+  expect(stdout).toContain('rollout history');
+  expect(stdout).not.toMatch(/tokens|volumes|duplicate/);
+  expect((await undelete()).stderr).toContain('~ marks an estimated time.');
 });
 
 it('never overwrites a file', async () => {

@@ -187,3 +187,51 @@ it('does not write the value of an older object whose key another took in a gap'
   const entries = [version('1'), version('1', TERMINATING), GAP, version('2', TERMINATING), remove(MAP_A)];
   expect((await plan(entries)).readObjects()).toMatchObject([{ data: { uid: '2' } }]);
 });
+
+const ACCOUNT = '/registry/serviceaccounts/shop/default';
+const account = (fields = {}) => put(ACCOUNT, encode('ServiceAccount', fields, { name: 'default' }));
+const PULL = { imagePullSecrets: [{ name: 'pull' }] };
+
+it.each([
+  ['no settings', [account(), remove(ACCOUNT)], []],
+  ['a pull secret', [account(PULL), remove(ACCOUNT)], [ACCOUNT]],
+  ['no token mount', [account({ automountServiceAccountToken: false }), remove(ACCOUNT)], [ACCOUNT]],
+  ['a plain successor', [account(PULL), remove(ACCOUNT), account()], [ACCOUNT]],
+  ['a successor with settings', [account(PULL), remove(ACCOUNT), account(PULL)], []],
+])('writes the default account only if that restores settings: %s', async (_, entries, written) => {
+  expect((await plan(entries)).written).toEqual(written);
+});
+
+it('names what an operator controlled, and a status that is dropped', async () => {
+  const [database, dump] = ['/registry/shop.io/databases/shop/a', '/registry/shop.io/dumps/shop/a'];
+  const owned = (apiVersion: string) => ({ ownerReferences: [{ apiVersion, controller: true }] });
+  const { remarks } = await plan([
+    put(database, encode('Database', { apiVersion: 'shop.io/v1', status: { id: 7 } })),
+    put(dump, encode('Dump', { apiVersion: 'shop.io/v1' }, owned('shop.io/v1'))),
+    put(JOB, encode('Job', {}, owned('batch/v1'))),
+    ...[database, dump, JOB].map((key) => remove(key)),
+  ]);
+  expect(remarks).toEqual({
+    'status-removed': [database],
+    'owned-by-operator': [dump],
+    'created-by-controller': [JOB],
+  });
+});
+
+it('finds a named volume in spite of --namespace', async () => {
+  const key = '/registry/persistentvolumes/pv';
+  const entries = [put(key, encode('PersistentVolume')), remove(key)];
+  expect((await plan(entries, { names: ['pv/pv'], namespace: 'shop' })).written).toEqual([key]);
+  expect((await plan(entries)).written).toEqual([]);
+});
+
+it('warns of a repeated variable, but not of a volume that is mounted twice', async () => {
+  const pod = (container: object) => encode('Pod', { spec: { containers: [container] } });
+  const { remarks } = await plan([
+    put(MAP_A, pod({ env: [{ name: 'A' }, { name: 'A' }] })),
+    put(MAP_B, pod({ volumeMounts: ['/a', '/b'].map((mountPath) => ({ name: 'v', mountPath })) })),
+    remove(MAP_A),
+    remove(MAP_B),
+  ]);
+  expect(remarks).toEqual({ 'duplicate-entries': [MAP_A] });
+});
