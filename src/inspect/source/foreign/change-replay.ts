@@ -19,6 +19,9 @@ interface ChangeReplay extends ChangeHistoryRequest {
   readonly gaps: Gaps;
 }
 
+/** Joining the sources reads each file twice, so a command that replays them again reuses the result. */
+const pastsByLocation = new WeakMap<LogLocation, EtcdPast>();
+
 /** Lists the key changes in a log of etcd, Consul, Nomad or Vault, from its first entry and across gaps. */
 export function openChangeReplay(
   location: LogLocation,
@@ -42,7 +45,9 @@ async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly 
     const files = createServerFiles(dirname(location.segments[0].path), stateBytesMax);
     return yield* applyEntries(options, await format.listSavedStates(files));
   }
-  const past = await EtcdPast.open(location, options);
+  // The inspector reads no saved revisions. It needs a fresh view each time, because it follows a growing log.
+  const past = (includesSavedRevisions && pastsByLocation.get(location)) || (await EtcdPast.open(location, options));
+  if (includesSavedRevisions) pastsByLocation.set(location, past);
   const log = applyEntries(options, await past.listStarts());
   if (includesSavedRevisions !== true) return yield* log;
   const revisions = await past.describeKnownRevisions();
