@@ -112,7 +112,7 @@ function describeTimeUncertainty(
 ): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
-    : `Entries of this log have no times. Those up to ${unit} ${latestPossibleIndex} may be from before that time, too.`;
+    : `Times are estimates here. The state at that time was that of ${unit} ${index}, or a later one up to ${latestPossibleIndex}.`;
 }
 
 /** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */
