@@ -138,7 +138,7 @@ function summarizeRequest(event: AuditEvent, key: string) {
   const object = isList ? responseObject?.items?.find((item) => item?.metadata?.name === keyName) : responseObject;
   const name = objectRef.name ?? object?.metadata?.name;
   const mayInclude = name === undefined ? verb === 'deletecollection' && !isList : name === keyName;
-  if (!mayInclude || !isDirectoryOf(key, objectRef)) return undefined;
+  if (!mayInclude || !isKeyInResource(key, objectRef)) return undefined;
   const isDeletion = verb.startsWith('delete') || objectRef.subresource === 'eviction';
   const query = new URLSearchParams(requestURI.split('?')[1]);
   const body = isDeletion || verb === 'patch' ? JSON.stringify(event.requestObject ?? null) : '';
@@ -174,7 +174,7 @@ const DIRECTORIES_BY_RESOURCE: Readonly<Record<string, string>> = {
 };
 
 /** Whether `key` belongs to this resource and namespace. Only the keys of custom resources have the API group. */
-function isDirectoryOf(
+function isKeyInResource(
   key: string,
   { apiGroup = '', resource = '', namespace }: AuditEvent['objectRef'] & {},
 ): boolean {
