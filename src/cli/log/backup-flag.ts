@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
-import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
+import { detectStateFormat, throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
@@ -25,6 +25,7 @@ export async function addBackups(location: LogLocation, names: readonly string[]
   for (const name of names) {
     const path = await getReadablePath(name);
     await access(path).catch((cause: unknown) => Promise.reject(createReadError(name, cause)));
+    await throwIfUnrecognizable(path, name);
     if ((await detectStateFormat(path))?.system !== 'etcd')
       throw createUsageError(`${name} is not a backup of etcd.`, [`raft log verify ${quoteShellArg(name)}`]);
     backups.push({ path, name });

@@ -11,7 +11,12 @@ import { throwIfDifferentPrograms } from '../source/cluster-id.ts';
 import { createLogSource } from '../source/create-source.ts';
 import { isRevisionLog } from '../source/foreign/etcd-past.ts';
 import { readStateAt } from '../source/foreign/past-state.ts';
-import { detectStateFormat, isStateFile, readStateFileKeys } from '../source/foreign/state-file.ts';
+import {
+  detectStateFormat,
+  isStateFile,
+  readStateFileKeys,
+  throwIfUnrecognizable,
+} from '../source/foreign/state-file.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { ETCD_DATABASE_PATH } from '../systems/etcd/member-files.ts';
 import type { KeySource } from './key-diff.ts';
@@ -37,6 +42,7 @@ export type Note = (text: string | undefined) => void;
 
 export async function openSide(moment: Moment, path: string, findLog: FindLog): Promise<Side> {
   const { name, at, revision } = moment;
+  await throwIfUnrecognizable(path, name);
   const isEtcdFile = (await detectStateFormat(path))?.system === 'etcd';
   if (!isEtcdFile && (at ?? revision) === undefined && (await isStateFile(path)))
     return { name, path, log: undefined, database: undefined };

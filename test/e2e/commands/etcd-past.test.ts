@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { fixturePath } from '../../logfmt/logs.ts';
@@ -18,6 +19,11 @@ describe('a backup of etcd', () => {
     const args = ['log', 'state', BACKUP, '--prefix', '/registry/secrets/', '--format', 'yaml'];
     expect(await raft(args)).toMatchObject({ code: 3, stdout: '', stderr: expect.stringContaining('add --secrets') });
     expect((await raft([...args, '--secrets'])).stdout).toContain('kind: Secret');
+  });
+
+  it('is called damaged, not foreign, if it is cut short', async () => {
+    const { code, stderr } = await raft(['log', 'undelete', '-'], { input: readFileSync(BACKUP).subarray(0, 8_192) });
+    expect({ code, stderr }).toEqual({ code: 65, stderr: expect.stringContaining('is damaged') });
   });
 
   it('gives the exact bytes of each change', async () => {

@@ -4,7 +4,7 @@ import type { ChangeHistoryRequest, LogReplay, ReplayGaps } from '../../replay/l
 import type { ForeignEffect, ForeignReplay, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
-import { EtcdPast, isRevisionLog } from './etcd-past.ts';
+import { EtcdPast, isRevisionLog, reachesDatabase } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
 import { beginsWithEmptyState, readForeignBatches } from './read.ts';
 import { type ChangeEntry, weaveSavedRevisions } from './saved-revisions.ts';
@@ -41,7 +41,11 @@ export function openChangeReplay(
 
 async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly ChangeEntry[], void> {
   const { location, format, gaps, stateBytesMax, includesSavedRevisions } = options;
-  if (format.system !== 'etcd' || (location.backups === undefined && (await beginsWithEmptyState(location)))) {
+  const isLogEnough = async () =>
+    location.backups === undefined &&
+    (await beginsWithEmptyState(location)) &&
+    (includesSavedRevisions !== true || (await reachesDatabase(location)));
+  if (format.system !== 'etcd' || (await isLogEnough())) {
     const files = createServerFiles(dirname(location.segments[0].path), stateBytesMax);
     return yield* applyEntries(options, await format.listSavedStates(files));
   }

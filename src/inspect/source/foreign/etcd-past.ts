@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
+import { openEtcdDatabase } from '../../systems/etcd/history/records.ts';
 import { ETCD_REVISIONS_FORMAT } from '../../systems/etcd/history/revision-log.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
 import { ETCD_DATABASE_PATH } from '../../systems/etcd/member-files.ts';
@@ -53,6 +54,17 @@ export function locateRevisions(path: string, name: string): LogLocation {
 
 export function isRevisionLog({ segments }: LogLocation): boolean {
   return segments[0].format === ETCD_REVISIONS_FORMAT;
+}
+
+/** Whether the log has no gap, and has every entry that the database beside it has applied. */
+export async function reachesDatabase(location: LogLocation): Promise<boolean> {
+  // The database is read first, because a running etcd writes its log before it.
+  const path = join(dirname(location.segments[0].path), ETCD_DATABASE_PATH);
+  const database = await runFileParser(path, () => openEtcdDatabase(() => {}));
+  let lastIndex = 0n;
+  for await (const batch of readForeignBatches(location))
+    for (const { item } of batch) if (item.type === 'entry' && item.frame.index === lastIndex + 1n) lastIndex++;
+  return lastIndex >= (database?.index ?? 0n);
 }
 
 /** Loads the keys of a file, by default at its last revision. Returns undefined if it has changed too much. */

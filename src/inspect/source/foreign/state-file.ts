@@ -133,6 +133,15 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
   return [...((await runFileParser(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
 }
 
+/** Throws `damaged` for a bbolt file that is too damaged to show which program wrote it, such as a cut backup. */
+export async function throwIfUnrecognizable(path: string, name: string): Promise<void> {
+  if (!isBoltFile(await readHeaderOrEmpty(path)) || (await readBucketNames(path)).length > 0) return;
+  if (await runFileParser(path, isTreeIntact)) return;
+  throw new RaftError('damaged', `${name} is damaged: its buckets cannot be read.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}`],
+  });
+}
+
 export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
   const bucketNames = isBoltFile(await readHeaderOrEmpty(path)) ? await readBucketNames(path) : [];
   return STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));

@@ -6,6 +6,7 @@ import { createLogSource } from '../../../../src/inspect/source/create-source.ts
 import { readStateAt, type StateQuery } from '../../../../src/inspect/source/foreign/past-state.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 
@@ -41,6 +42,14 @@ describe('a request that looks like the one that made a revision', () => {
   it('is not listed beside that revision', async () => {
     expect(await blame(await open('lock'), 'l')).toMatchObject(['5', '6', '7', '8'].map((revision) => ({ revision })));
   });
+});
+
+it('a log that has lost its end is continued by its database', async () => {
+  const location = await locateAnyLog(fixturePath('etcd/end-lost'));
+  const replay = await createLogSource(location).replay({ goal: 'changes', includesSavedRevisions: true });
+  const revisions = [];
+  for await (const batch of replay.batches) revisions.push(...batch.flatMap(({ effect }) => effect.revision ?? []));
+  expect(revisions).toEqual(Array.from({ length: 42 }, (_, i) => i + 2));
 });
 
 describe('a restored member', () => {
