@@ -18,9 +18,9 @@ export interface DiscoveryOptions {
  * Returns the usable servers of this machine, but only to a person at a terminal. A script must not start to act on
  * a server that it never named, so it gets `failure`, with the commands that name each one.
  */
-export function requireInstalledServers(options: DiscoveryOptions): readonly InstalledServer[] {
+export function requireInstalledServers(options: DiscoveryOptions, root = '/'): readonly InstalledServer[] {
   const { isJson, failure, canUse = () => true, formatCommand } = options;
-  const { servers, wasDenied } = findInstalledServers();
+  const { servers, wasDenied } = findInstalledServers(root);
   const usable = servers.filter(canUse);
   if (usable.length > 0 && process.stdout.isTTY && !isJson) return usable;
   const suggestions = [
