@@ -1,4 +1,4 @@
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SecretMasker } from '../../../../src/inspect/entry/secrets.ts';
@@ -115,7 +115,16 @@ it('behind damage, no write is said to have failed because of what is missing', 
   const at = bytes.indexOf('web-1');
   bytes[at] = 0;
   await writeFile(log, bytes);
-  const history = await readKeyHistory(createLogSource(await locateAnyLog(dir.path)), '/registry/pods/default/web-1');
+  const read = async () =>
+    readKeyHistory(createLogSource(await locateAnyLog(dir.path)), '/registry/pods/default/web-1');
+  expect(await collect((await read()).changes)).toMatchObject([
+    { index: '0', revision: '5', change: 'created: Pod, nginx:1.25, Pending', refusal: null },
+    { revision: '6', change: 'phase: Pending -> Running', refusal: null },
+    { revision: '19', change: 'DELETED', refusal: null },
+  ]);
+  // Without the database, nothing supplies the missing entry.
+  await rm(join(dir.path, 'member/snap/db'));
+  const history = await read();
 
   expect(history.indexAfterLastGap).toBe(13n);
   expect(await collect(history.changes)).toMatchObject([
