@@ -1,6 +1,6 @@
 /**
  * A million commands on a local cluster of three while one node is down, which then returns. Draws throughput, disk and
- * memory as `docs/million-commands.svg`.
+ * memory as `docs/images/million-commands.svg`.
  *
  *   npm run build && npx tsx bench/million.ts [commands]      DIR=where the data goes (a real disk)
  */
@@ -14,7 +14,7 @@ import { withCluster } from './cluster.ts';
 import { raft } from './raft.ts';
 
 const LOAD = join(import.meta.dirname, 'load.ts');
-const PICTURE = join(import.meta.dirname, '../docs/million-commands.svg');
+const PICTURE = join(import.meta.dirname, '../docs/images/million-commands.svg');
 const MIB = 2 ** 20;
 /** How long the cluster is measured after the node has caught up. */
 const AFTER_S = 15;

@@ -1,5 +1,5 @@
 /**
- * Compares raft with etcd over gRPC. Prints tables for `docs/PERFORMANCE.md`, and asserts nothing.
+ * Compares raft with etcd over gRPC. Prints tables for `docs/reference/performance.md`, and asserts nothing.
  *
  *   npx tsx bench/performance.ts [section…] [--rounds N] [--seconds S] [--warm-up S] [--chart]
  */
@@ -15,7 +15,7 @@ import { alternate, computeMedian, formatMedians, parseSettings, printHeader, pr
 import { runServerLoad, SERVER_LOAD_METHOD, timeNewConnections } from './server-load.ts';
 import { KIND_TITLES, KINDS } from './workload.ts';
 
-const PICTURE = join(import.meta.dirname, '../docs/performance.svg');
+const PICTURE = join(import.meta.dirname, '../docs/images/performance.svg');
 const LEVELS = [1, 16, 64, 256];
 const FIRST_CALLS = 500;
 const NEW_CONNECTIONS = 256;

@@ -14,7 +14,7 @@ import { CLUSTER_DEFAULTS } from '../src/operate/local/prepare.ts';
 import { animation, type Frame } from './terminal-animation.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const PICTURE = join(ROOT, 'docs/story.svg');
+const PICTURE = join(ROOT, 'docs/images/story.svg');
 const COLUMNS = 104;
 const ROWS = 26;
 const READING_MS = 2_600;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 
-// The numbers in this file are those of the rules in docs/ARCHITECTURE.md. Paths are relative to `src`.
+// The numbers in this file are those of the rules in docs/internals/architecture.md. Paths are relative to `src`.
 
 const SOURCE_ROOT = join(import.meta.dirname, '../src');
 const LINES_MAX = 600;
@@ -146,8 +146,8 @@ describe('the source tree', () => {
     expect(findViolations(tree)).toEqual([]);
   });
 
-  it('has the layers that docs/ARCHITECTURE.md lists, each with a README', () => {
-    expect(readFileSync(join(SOURCE_ROOT, '../docs/ARCHITECTURE.md'), 'utf8')).toContain(LAYERS);
+  it('has the layers that docs/internals/architecture.md lists, each with a README', () => {
+    expect(readFileSync(join(SOURCE_ROOT, '../docs/internals/architecture.md'), 'utf8')).toContain(LAYERS);
     expect(FOLDERS.filter((folder) => !existsSync(join(SOURCE_ROOT, folder, 'README.md')))).toEqual([]);
   });
 });

@@ -13,7 +13,7 @@ import {
 } from './frame-header.ts';
 import type { OrderViolation } from './frame-walker.ts';
 
-/** The kinds of damage. docs/FORMAT.md explains each kind and how a node handles it. */
+/** The kinds of damage. docs/internals/format.md explains each kind and how a node handles it. */
 export type ProblemKind =
   /** The last write did not finish, so nothing from here on was acknowledged. */
   | 'torn-tail'
@@ -89,7 +89,7 @@ export interface DamageEvidence {
 
 export type DamageVerdict = Pick<Problem, 'kind' | 'detail'>;
 
-/** Classifies a damaged region. The checks follow the order of the table in docs/FORMAT.md. */
+/** Classifies a damaged region. The checks follow the order of the table in docs/internals/format.md. */
 export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
   const frameLabel = describeFrame(evidence);
   if (evidence.isSearchAbandoned) {

@@ -6,7 +6,7 @@ import { assert } from '../../src/lib/assert.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT, readDocument } from './markdown.ts';
 
-const REFERENCE = 'docs/COMMANDS.md';
+const REFERENCE = 'docs/reference/commands.md';
 /** npx may have to download the generator first. */
 const TIMEOUT_MS = 240_000;
 
@@ -22,7 +22,7 @@ it(
   `${REFERENCE} is current (npm run readme makes it so)`,
   () => {
     const directory = temporaryDirectory();
-    mkdirSync(join(directory, 'docs'));
+    mkdirSync(join(directory, 'docs/reference'), { recursive: true });
     for (const name of [REFERENCE, 'package.json', 'oclif.manifest.json']) {
       copyFileSync(join(ROOT, name), join(directory, name));
     }

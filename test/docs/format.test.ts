@@ -12,10 +12,10 @@ import { decodePayload } from '../../src/raft/model/entry.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { bytesOfHex, exampleIn, ROOT, readDocument, tableUnder } from './markdown.ts';
 
-const FORMAT = readDocument('docs/FORMAT.md');
+const FORMAT = readDocument('docs/internals/format.md');
 const TIME_MS = Date.parse('2026-12-21T14:05:00Z');
 
-describe('docs/FORMAT.md', () => {
+describe('docs/internals/format.md', () => {
   it('shows the state of a queue that decodes to one job, and encodes to the same bytes', () => {
     const text = exampleIn(FORMAT, 'defined-state');
     const content = decodeDefinedSnapshot(encodeUtf8(text));

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { blocksOf, exampleIn, ROOT, readDocument } from './markdown.ts';
 
-const LIBRARY = readDocument('docs/LIBRARY.md');
+const LIBRARY = readDocument('docs/guides/library.md');
 const TIMEOUT_MS = 30_000;
 
 it.each(['queue.ts', 'server.ts'])('the manual shows examples/queue/%s', (file) => {
@@ -20,7 +20,7 @@ it('the program with createServer says what a machine without snapshots costs', 
 });
 
 it(
-  'the program with createServer in docs/LIBRARY.md works as it is printed',
+  'the program with createServer in docs/guides/library.md works as it is printed',
   () => {
     const program = blocksOf(LIBRARY).find(({ language }) => language === 'js')?.text ?? '';
     const directory = temporaryDirectory();

@@ -46,7 +46,7 @@ describe('every relative link', () => {
 
   it('that leads nowhere is found', () => {
     expect(problemOf('README.md', 'docs/NOWHERE.md')).toMatch('there is no');
-    expect(problemOf('docs/HTTP.md', '../README.md#nowhere')).toMatch('no such heading');
-    expect(problemOf('docs/HTTP.md', '#errors')).toBeUndefined();
+    expect(problemOf('docs/reference/http.md', '../../README.md#nowhere')).toMatch('no such heading');
+    expect(problemOf('docs/reference/http.md', '#errors')).toBeUndefined();
   });
 });

@@ -19,16 +19,16 @@ function errorCodes(): readonly RaftErrorCode[] {
 }
 
 describe('the tables of errors', () => {
-  it('in docs/HTTP.md have every code, with the status and the exit code of src/lib/errors.ts', () => {
-    const rows = tableIn(readDocument('docs/HTTP.md'), 'errors');
+  it('in docs/reference/http.md have every code, with the status and the exit code of src/lib/errors.ts', () => {
+    const rows = tableIn(readDocument('docs/reference/http.md'), 'errors');
     expect(rows.length).toBeGreaterThan(20);
     expect(rows.map(([code, status, exitCode]) => [code, status, exitCode])).toEqual(
       errorCodes().map((code) => [`\`${code}\``, String(getHttpStatus(code)), String(getExitCode(code))]),
     );
   });
 
-  it('in docs/REFERENCE.md have every code beside its exit code', () => {
-    const rows = tableUnder(readDocument('docs/REFERENCE.md'), '## Exit codes');
+  it('in docs/reference/output.md have every code beside its exit code', () => {
+    const rows = tableUnder(readDocument('docs/reference/output.md'), '## Exit codes');
     const documented = rows.flatMap(([exitCode, , codes = '']) => codeIn(codes).map((code) => [code, exitCode]));
     const known = errorCodes().map((code) => [code, String(getExitCode(code))]);
     expect(new Map(documented.map(([code = '', exitCode]) => [code, exitCode]))).toEqual(
@@ -38,26 +38,26 @@ describe('the tables of errors', () => {
   });
 });
 
-it('the table of problems in docs/OPERATE.md has every code that raft top knows', () => {
+it('the table of problems in docs/guides/operate.md has every code that raft top knows', () => {
   const source = readFileSync(join(ROOT, 'src/operate/health/overview.ts'), 'utf8');
   const union = source.slice(source.indexOf('export type ProblemCode')).split(';')[0] ?? '';
   const codes = [...union.matchAll(/\| '([a-z-]+)'/g)].map(([, code]) => `\`${code}\``);
   expect(codes.length).toBeGreaterThan(5);
-  const documented = tableIn(readDocument('docs/OPERATE.md'), 'problems').map(([code]) => code);
+  const documented = tableIn(readDocument('docs/guides/operate.md'), 'problems').map(([code]) => code);
   expect(documented.toSorted()).toEqual(codes.toSorted());
 });
 
-/** A limit as docs/REFERENCE.md writes it. */
+/** A limit as docs/reference/output.md writes it. */
 function written(name: string, value: number): string {
   if (name.endsWith('_MS')) return `${value / 1000} s`;
   if (!name.includes('_BYTES_')) return value.toLocaleString('en');
   return value % 2 ** 20 === 0 ? `${value / 2 ** 20} MiB` : `${value / 2 ** 10} KiB`;
 }
 
-describe('the limits of docs/REFERENCE.md', () => {
+describe('the limits of docs/reference/output.md', () => {
   const values = new Map<string, unknown>(Object.entries(limits));
 
-  for (const [what, limit, name = ''] of tableUnder(readDocument('docs/REFERENCE.md'), '## Limits')) {
+  for (const [what, limit, name = ''] of tableUnder(readDocument('docs/reference/output.md'), '## Limits')) {
     it(`say of "${what}" what src/lib/limits.ts says`, () => {
       const constant = codeIn(name)[0] ?? '';
       const value = Number(values.get(constant));
@@ -80,8 +80,8 @@ function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   return roles;
 }
 
-it('the table of roles in docs/TLS.md has every request that a node serves', () => {
-  const documented = tableIn(readDocument('docs/TLS.md'), 'roles').map(([role, , requests = '']) => [
+it('the table of roles in docs/guides/tls.md has every request that a node serves', () => {
+  const documented = tableIn(readDocument('docs/guides/tls.md'), 'roles').map(([role, , requests = '']) => [
     role?.replaceAll('`', ''),
     codeIn(requests).toSorted(),
   ]);

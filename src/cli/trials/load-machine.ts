@@ -9,7 +9,7 @@ import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
 import { findExportedDefinition, importMachineFile } from '../flags/machine-flag.ts';
 
 const EXPORTS_HINT =
-  'Export default defineMachine({ … }), or createMachine() and command(random): see docs/TESTING.md.';
+  'Export default defineMachine({ … }), or createMachine() and command(random): see docs/internals/testing.md.';
 
 export interface LoadedMachineModule {
   readonly file: string;

@@ -1,5 +1,6 @@
-// The bodies of `POST /raft/batch/commands` and `/raft/batch/queries`, and of their responses (docs/HTTP.md#batches).
-// Each is a list of records: little-endian uint64 fields, the length of the body as a uint32, then the body.
+// The bodies of `POST /raft/batch/commands` and `/raft/batch/queries`, and of their responses
+// (docs/reference/http.md#batches). Each is a list of records: little-endian uint64 fields, the length of the body as a
+// uint32, then the body.
 
 import { allocateUnsafe, getUint32, getUint64, setUint32, setUint64 } from '../../lib/bytes.ts';
 

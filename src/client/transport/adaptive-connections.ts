@@ -17,7 +17,7 @@ const POOL_TIMEOUTS = { connectMs: CLIENT_TIMEOUT_MS, idleMs: IDLE_CONNECTION_TI
 
 /**
  * Posts a client's commands and queries. It starts with `node:http`. After many requests it switches to undici, which
- * takes half the CPU time (docs/decisions/0007-node-http-client.md).
+ * takes half the CPU time (docs/internals/decisions/0007-node-http-client.md).
  */
 export class AdaptiveConnections {
   readonly #agents: HttpAgents;

@@ -26,7 +26,7 @@ export class LogExport extends LogCommand {
   static override summary = 'Write a log as NDJSON, CSV or Parquet, or as a log file of peterbourgon/raft.';
 
   static override description =
-    prose`NDJSON, CSV and Parquet have one row per entry; docs/LOG-TOOLS.md lists the columns. Damage is skipped and
+    prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damage is skipped and
 counted on standard error. The format original writes a log file for the Go program. That program treats every entry
 as committed, so only entries that are known to be committed are written; give --committed if there is no data
 directory that records it. The command is read-only and works while a node is writing.`;

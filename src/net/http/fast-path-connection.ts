@@ -1,5 +1,5 @@
 // The HTTP fast path, which serves frequent, simple requests directly on the socket instead of through `node:http`
-// (docs/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
+// (docs/internals/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
 
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';

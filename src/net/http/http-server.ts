@@ -62,7 +62,7 @@ export interface HttpServerOptions {
   /** The limit on the total size of all concurrent request bodies for one path. */
   readonly bodiesBytesMax?: number;
   readonly connectionsMax?: number;
-  /** Whether simple requests bypass `node:http` (docs/decisions/0021-quick-http.md). Default: true. */
+  /** Whether simple requests bypass `node:http` (docs/internals/decisions/0021-quick-http.md). Default: true. */
   readonly isFastPathEnabled?: boolean | undefined;
 }
 

@@ -13,7 +13,7 @@ import { type CoreState, isSelfMember, listsSelfIncarnation } from './state.ts';
 
 /**
  * Handles a peer's verdict on this node's data. The node votes only after a majority has found its data complete. If
- * a single peer detects a loss, the node does not vote until it rejoins (docs/decisions/0017-lost-data.md).
+ * a single peer detects a loss, the node does not vote until it rejoins (docs/internals/decisions/0017-lost-data.md).
  *
  * `by` is the peer, `finding` its verdict, `voters` its configuration, and `asOf` its commit index.
  */

@@ -1,5 +1,5 @@
 // Flow control for replication: limits the unacknowledged bytes in flight to a peer, based on the measured throughput
-// and round-trip time of its link (docs/decisions/0022-rounds.md).
+// and round-trip time of its link (docs/internals/decisions/0022-rounds.md).
 
 /** How long data may queue on a link. Queued data delays heartbeats, and the entries for other peers. */
 const TARGET_QUEUE_DELAY_MS = 25;

@@ -298,7 +298,7 @@ export function isSelfCurrentVoter(state: CoreState): boolean {
 /**
  * Whether this node may start an election. A voter campaigns even if an uncommitted configuration removes it: it may
  * be the only node that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner
- * may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
+ * may campaign if it blocks a candidate that still counts it as a voter (docs/internals/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
   const isEligible = state.mayBeBlockingElection ? isSelfMember : isSelfVoter;

@@ -1,6 +1,6 @@
 // The state of a defined machine in a snapshot: a flat list of tokens, in which each container is followed by its
 // items. Unlike nested JSON, it can be written in slices, has no limit of depth, and keeps an object that is reachable
-// by two paths as one object. See "Defined machines" in docs/FORMAT.md.
+// by two paths as one object. See "Defined machines" in docs/internals/format.md.
 
 import { Buffer } from 'node:buffer';
 import { RaftError } from '../../lib/errors.ts';

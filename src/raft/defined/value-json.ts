@@ -1,5 +1,6 @@
 // The inputs and results of a defined machine as JSON. A value that JSON cannot express becomes an object with one key,
-// a tag such as `{"$bigint":"1"}`. Commands are stored in this form: see "Defined machines" in docs/FORMAT.md.
+// a tag such as `{"$bigint":"1"}`. Commands are stored in this form: see "Defined machines" in
+// docs/internals/format.md.
 
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';

@@ -2,7 +2,7 @@
 // encoded, and how each entry is applied. A release that changes these rules supports a higher level. A log entry
 // raises the level of a cluster for all later entries.
 
-/** The highest feature level that this version supports. docs/UPGRADE.md lists the level of each release. */
+/** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
 export const LEVEL_MAX = 2;
 
 /** The lowest feature level at which the key-value store supports transactions, leases and locks. */

@@ -1,4 +1,5 @@
-// The file names in a data directory (docs/FORMAT.md). Log segments are named after the index of their first entry.
+// The file names in a data directory (docs/internals/format.md). Log segments are named after the index of their first
+// entry.
 
 import { type LogIndex, logIndex } from '../model/brands.ts';
 

@@ -36,8 +36,8 @@ export interface DataFindingsOptions {
 }
 
 /**
- * Passes peers' findings about this node's data to the core (docs/decisions/0017-lost-data.md). A reported data loss
- * is accepted no matter which side opened the connection, and even from a peer that this node does not admit.
+ * Passes peers' findings about this node's data to the core (docs/internals/decisions/0017-lost-data.md). A reported
+ * data loss is accepted no matter which side opened the connection, and even from a peer that this node does not admit.
  *
  * `replaced` is the exception. It only means that the peer expects another data directory. A node left over from a
  * deleted cluster would report this about every node of a new cluster. So a `replaced` finding is deferred until the

@@ -11,7 +11,7 @@ import { type Content, entriesOf, NOOP } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
-const DOCUMENT = readDocument('docs/LOG-TOOLS.md');
+const DOCUMENT = readDocument('docs/guides/logs.md');
 
 function inSession(sequence: number, text: string): Content {
   return { session: 1, sequence, text };
@@ -112,7 +112,7 @@ async function typed(example: string, cwd: string): Promise<string> {
   return shown.replaceAll(`${cwd}/`, './');
 }
 
-describe('docs/LOG-TOOLS.md', () => {
+describe('docs/guides/logs.md', () => {
   it.each([
     ['where', writeFileLog],
     ['stats', writeFileLog],

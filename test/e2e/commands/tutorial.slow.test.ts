@@ -34,7 +34,7 @@ function linesOf(output: string): readonly string[] {
     .map((line) => line.trim());
 }
 
-it('docs/TUTORIAL.md works as it is typed', async () => {
+it('docs/tutorial.md works as it is typed', async () => {
   const directory = await temporaryDirectory();
   const bin = join(directory.path, 'bin');
   const cwd = join(directory.path, 'work');
@@ -42,7 +42,7 @@ it('docs/TUTORIAL.md works as it is typed', async () => {
     await Promise.all([mkdir(bin), mkdir(cwd)]);
     await symlink(join(ROOT, 'bin/run.js'), join(bin, 'raft'));
     const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory.path };
-    const steps = stepsOf(readDocument('docs/TUTORIAL.md'));
+    const steps = stepsOf(readDocument('docs/tutorial.md'));
     expect(steps.length).toBeGreaterThan(10);
     for (const { line, output } of steps) {
       // The default ports may be in use.

@@ -24,7 +24,7 @@ export interface Surface {
 export async function currentSurface(): Promise<Surface> {
   const usage = usageSurface();
   // Another test holds this table to the code.
-  const errors = tableIn(readDocument('docs/HTTP.md'), 'errors').map((cells) => cells.slice(0, 3).join(' '));
+  const errors = tableIn(readDocument('docs/reference/http.md'), 'errors').map((cells) => cells.slice(0, 3).join(' '));
   return { commands: commandSurface(), errors, types: typeSurface(), ...(await usage) };
 }
 

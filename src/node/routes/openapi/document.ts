@@ -7,7 +7,7 @@ import { errorBody, SCHEMAS } from './schemas.ts';
 
 const API_DESCRIPTION =
   'Send requests to any node: a follower forwards them to the leader. Messages between nodes are left out. ' +
-  'docs/HTTP.md has examples.';
+  'docs/reference/http.md has examples.';
 
 const TOKEN_DESCRIPTION =
   'Only with TLS, and only for callers without a client certificate: `raft tls issue NAME --role ROLE --token`.';

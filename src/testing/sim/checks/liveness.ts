@@ -38,7 +38,7 @@ export function chooseMinimalMajority({ operator, getDurableState }: LivenessCon
 /**
  * Whether `nodes` cannot elect a leader, and one of these documented limits explains it:
  * - A node has truncated a possibly committed entry (at `abstainThrough`), and no candidate provably has it
- *   (docs/decisions/0004-torn-tail.md).
+ *   (docs/internals/decisions/0004-torn-tail.md).
  * - A node is indistinguishable from one with a new disk (0017-lost-data.md).
  */
 export function needsRecovery({ operator, getDurableState }: LivenessContext, nodes: readonly SimNode[]): boolean {

@@ -30,7 +30,7 @@ export const DATA_FAULTS = {
     description: 'comes back with an empty disk',
     isPossible: (injector, node) =>
       mayLoseData(injector, node) &&
-      // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/GUARANTEES.md).
+      // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/concepts.md).
       !(node.isInitialMember && injector.cluster.initialMembers.length === 1) &&
       // Every peer must remember the node's data, so that it can detect the loss.
       injector.operator.activeNodes.every((each) => each === node || readRememberedCommitIndex(each, node) > 0),

@@ -50,7 +50,7 @@ export class FaultInjector {
     this.edgeCaseClient = client;
     this.healthyNetwork = cluster.network;
     // If a node runs on an old copy of its disk, only its `witnesses`, the peers that saw its later data, can detect
-    // the rollback. Safety is not guaranteed if the node forms a majority without them (docs/GUARANTEES.md), so block
+    // the rollback. Safety is not guaranteed if the node forms a majority without them (docs/concepts.md), so block
     // its links to all other peers until it has learned of its data loss.
     const isHiddenFromPeer: LinkBlocker = (rolledBackNode, peer) =>
       rolledBackNode.witnesses?.includes(peer) === false && rolledBackNode !== peer && !knowsOfDataLoss(rolledBackNode);
