@@ -56,15 +56,32 @@ export function isRevisionLog({ segments }: LogLocation): boolean {
   return segments[0].format === ETCD_REVISIONS_FORMAT;
 }
 
-/** Whether the log has no gap, and has every entry that the database beside it has applied. */
-export async function reachesDatabase(location: LogLocation): Promise<boolean> {
-  // The database is read first, because a running etcd writes its log before it.
+/** What the entries of a log are numbered by. Revisions have no term. */
+export type IndexName = 'index' | 'revision';
+
+export function getIndexName(location: LogLocation): IndexName {
+  return isRevisionLog(location) ? 'revision' : 'index';
+}
+
+/** Returns 0 if there is no database of etcd. Call it before reading the log, which a running etcd writes first. */
+export async function readDatabaseIndex(location: LogLocation): Promise<bigint> {
+  if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return 0n;
   const path = join(dirname(location.segments[0].path), ETCD_DATABASE_PATH);
-  const database = await runFileParser(path, () => openEtcdDatabase(() => {}));
+  return (await runFileParser(path, () => openEtcdDatabase(() => {})))?.index ?? 0n;
+}
+
+/** Whether the log has every entry that the database beside it has applied or, with `upTo`, those up to that index. */
+export async function reachesDatabase(
+  location: LogLocation,
+  { upTo, signal }: Pick<PastOptions, 'signal'> & { readonly upTo?: bigint | undefined } = {},
+): Promise<boolean> {
+  const databaseIndex = await readDatabaseIndex(location);
   let lastIndex = 0n;
-  for await (const batch of readForeignBatches(location))
+  for await (const batch of readForeignBatches(location, { signal })) {
     for (const { item } of batch) if (item.type === 'entry' && item.frame.index === lastIndex + 1n) lastIndex++;
-  return lastIndex >= (database?.index ?? 0n);
+    if (lastIndex >= databaseIndex || lastIndex >= (upTo ?? databaseIndex)) return true;
+  }
+  return databaseIndex === 0n;
 }
 
 /** Loads the keys of a file, by default at its last revision. Returns undefined if it has changed too much. */

@@ -5,7 +5,7 @@ import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-re
 import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
-import { EtcdPast, isRevisionLog } from './etcd-past.ts';
+import { EtcdPast, getIndexName, isRevisionLog, reachesDatabase, readDatabaseIndex } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
 import type { LastEntryEstimate } from './log-times.ts';
 import { readLogTimes } from './log-times.ts';
@@ -25,7 +25,7 @@ export async function openStateReplay(
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
-  const past = base?.past ?? ((await needsPast(location, targetIndex)) ? await EtcdPast.open(location) : undefined);
+  const past = base?.past ?? (await openPastIfNeeded(location, targetIndex));
   const candidates =
     (await past?.listStarts()) ?? (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
   const { saved, skippedIndexes } = await findSavedState(candidates, base?.index ?? targetIndex, needsValue);
@@ -57,17 +57,20 @@ export async function openStateReplay(
         // The first entry to apply must directly follow the saved state or, if there is none, an empty state.
         if (appliedIndex === start.index && (!isContiguous || (saved === undefined && startsFromNonEmptyState)))
           throw await createError(skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
-        if (!isContiguous) throw createLogGapError(location, appliedIndex);
+        if (!isContiguous) throw await createLogGapError(location, appliedIndex, past);
         appliedIndex = frame.index;
         const effect = replay.apply(frame);
         if (effect.isUncertain === true) throw createUncertainEntryError(frame.index);
         yield [{ segmentItem, frame, effect }];
       }
     }
+    // The database has applied the requested entry, so the log has lost its end.
+    if (targetIndex !== undefined && appliedIndex < targetIndex && targetIndex <= (past?.database?.index ?? 0n))
+      throw await createLogGapError(location, appliedIndex, past);
   }
   return {
     startPosition: start,
-    note: estimate && describeTimeUncertainty(estimate, isRevisionLog(location) ? 'revision' : 'index'),
+    note: estimate && describeTimeUncertainty(estimate, getIndexName(location)),
     gaps: { startIndex: start.index, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: applyEntries(),
     listItems: () => replay.listItems(),
@@ -77,10 +80,13 @@ export async function openStateReplay(
 }
 
 /** Searching etcd's past reads each file several times, so it is skipped if the log or the database suffices. */
-async function needsPast(location: LogLocation, targetIndex: bigint | undefined): Promise<boolean> {
-  if (location.segments[0].format?.system !== 'etcd') return false;
-  if (isRevisionLog(location) || location.backups !== undefined) return true;
-  return targetIndex !== undefined && !(await beginsWithEmptyState(location));
+async function openPastIfNeeded(location: LogLocation, upTo: bigint | undefined) {
+  if (location.segments[0].format?.system !== 'etcd') return undefined;
+  const isLogEnough =
+    !isRevisionLog(location) &&
+    location.backups === undefined &&
+    (upTo === undefined || ((await beginsWithEmptyState(location)) && (await reachesDatabase(location, { upTo }))));
+  return isLogEnough ? undefined : await EtcdPast.open(location);
 }
 
 export const ASK_FOR_ONE_KEY = 'A single key may be known: raft log state … --value KEY';
@@ -143,9 +149,12 @@ function createUncertainEntryError(index: bigint): RaftError {
   );
 }
 
-function createLogGapError(location: LogLocation, lastAppliedIndex: bigint): RaftError {
-  return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastAppliedIndex}.`, {
-    suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
+async function createLogGapError(location: LogLocation, lastIndex: bigint, past?: EtcdPast): Promise<RaftError> {
+  const path = quoteShellArg(location.path);
+  const revisions = isRevisionLog(location) ? undefined : await past?.describeKnownRevisions();
+  const alternatives = revisions ? [`raft log state ${path} --revision N   # for revisions ${revisions}`] : [];
+  return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastIndex}.`, {
+    suggestions: [...alternatives, `raft log verify ${path}`],
   });
 }
 
@@ -165,8 +174,16 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
 
 /** Finds the last entry written by `time`. Throws `usage` if the timestamps in the log do not determine it. */
 export async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
+  const databaseIndex = await readDatabaseIndex(location);
   const { times, lastIndex } = await readLogTimes(location);
   const estimate = times.findLastEntryAt(time.getTime(), lastIndex);
+  // If the log has lost its end, the entries that only the database has applied may be older than `time` too.
+  if (
+    estimate !== undefined &&
+    databaseIndex > lastIndex &&
+    (estimate.latestPossibleIndex ?? estimate.index) === lastIndex
+  )
+    return { ...estimate, latestPossibleIndex: databaseIndex };
   if (estimate !== undefined) return estimate;
   throw new RaftError(
     'usage',

@@ -7,6 +7,7 @@ import { readStateAt, type StateQuery } from '../../../../src/inspect/source/for
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
+import { locateDamagedEtcd } from '../../../support/damaged-etcd.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 
@@ -50,6 +51,25 @@ it('a log that has lost its end is continued by its database', async () => {
   const revisions = [];
   for await (const batch of replay.batches) revisions.push(...batch.flatMap(({ effect }) => effect.revision ?? []));
   expect(revisions).toEqual(Array.from({ length: 42 }, (_, i) => i + 2));
+});
+
+describe('the state of a log that begins with entry 1', () => {
+  it('comes from the database behind damage', async () => {
+    const intact = await locateAnyLog(fixturePath('etcd/kubernetes'));
+    const damaged = await locateDamagedEtcd();
+    for (const at of [11n, 56n]) expect(await readValues(damaged, { at })).toEqual(await readValues(intact, { at }));
+    await expect(readValues(damaged, { at: 12n })).rejects.toMatchObject({ code: 'damaged' });
+  });
+
+  it('is not that of the last entry if the log has lost its end', async () => {
+    const location = await locateAnyLog(fixturePath('etcd/end-lost'));
+    await expect(readValues(location, { at: 55n })).rejects.toMatchObject({
+      code: 'damaged',
+      suggestions: expect.arrayContaining([expect.stringContaining('for revisions 1 to 43')]),
+    });
+    const { note } = await readStateAt(location, { needsValue: () => false, at: new Date('2100-01-01') });
+    expect(note).toContain(`or a later one up to ${(await readStateAt(location, { needsValue: () => false })).index}.`);
+  });
 });
 
 describe('a restored member', () => {
