@@ -133,8 +133,9 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
   return [...((await runFileParser(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
 }
 
-/** Throws `damaged` for a bbolt file that is too damaged to show which program wrote it, such as a cut backup. */
+/** Throws `damaged` for a bbolt file if neither its buckets nor its name show what it is, as in a cut backup. */
 export async function throwIfUnrecognizable(path: string, name: string): Promise<void> {
+  if (basename(name) === HASHICORP_LOG_FILE) return;
   if (!isBoltFile(await readHeaderOrEmpty(path)) || (await readBucketNames(path)).length > 0) return;
   if (await runFileParser(path, isTreeIntact)) return;
   throw new RaftError('damaged', `${name} is damaged: its buckets cannot be read.`, {
