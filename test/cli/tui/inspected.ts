@@ -18,9 +18,11 @@ import type { TerminalSize } from '../../../src/cli/tui/screen/line.ts';
 import { type Line, toPlainText } from '../../../src/cli/tui/screen/line.ts';
 import { FilteredLog } from '../../../src/inspect/browse/filtered-log.ts';
 import { findRowByTime } from '../../../src/inspect/browse/find-time.ts';
-import { LogIndexer } from '../../../src/inspect/browse/log-indexer.ts';
+import type { Indexer } from '../../../src/inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../src/inspect/browse/search.ts';
 import type { Selection, SelectionLabel } from '../../../src/inspect/entry/selection.ts';
+import { createLogSource } from '../../../src/inspect/source/create-source.ts';
+import { getIndexName } from '../../../src/inspect/source/foreign/etcd-past.ts';
 import { type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { keysFrom } from './keys-from.ts';
@@ -33,7 +35,7 @@ export interface Chosen {
 
 /** The inspector without a terminal: the reducer, the view, and a real log. */
 export class Inspected {
-  readonly #indexer: LogIndexer;
+  readonly #indexer: Indexer;
   readonly #states: KvStateLoader;
   readonly #stories: EntryEffectLoader;
   readonly #rows: RowFilter;
@@ -45,7 +47,7 @@ export class Inspected {
   state: InspectorState;
 
   private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
-    this.#indexer = new LogIndexer(location, chosen);
+    this.#indexer = createLogSource(location).createIndexer(chosen);
     this.#filter = chosen?.filter;
     this.#states = new KvStateLoader(location, this.#indexer.rows, {
       logName: name,
@@ -67,12 +69,17 @@ export class Inspected {
     });
     this.#name = name;
     this.#location = location;
-    this.state = createInspectorState(size);
+    this.state = { ...createInspectorState(size), indexName: getIndexName(location) };
   }
 
   /** A log that is indexed as a whole. */
-  static async open(path: string, size: TerminalSize, name = 'node.log', chosen?: Chosen): Promise<Inspected> {
-    const inspected = new Inspected(await locateLog(path), name, size, chosen);
+  static async open(
+    log: string | LogLocation,
+    size: TerminalSize,
+    name = 'node.log',
+    chosen?: Chosen,
+  ): Promise<Inspected> {
+    const inspected = new Inspected(typeof log === 'string' ? await locateLog(log) : log, name, size, chosen);
     await inspected.update();
     return inspected;
   }

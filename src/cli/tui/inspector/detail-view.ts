@@ -5,6 +5,7 @@ import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '..
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
+import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
@@ -41,11 +42,11 @@ export function renderDetailPane(
   const blankPane = { lines: createBlankLines(rows), lineCount: 0, format: 'hex' } as const;
   if (log.rowCount === 0) return { title: 'nothing here', ...blankPane };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
-  const title = formatTitle(row);
+  const title = formatTitle(row, state.indexName);
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
   const { headerLines, body, format } =
     row.type === 'damage'
-      ? buildDamageDetail(row, bytes, describeNeighbours(log, state.cursor), columns)
+      ? buildDamageDetail(row, bytes, describeNeighbours(log, state), columns)
       : buildEntryDetail(row, bytes, entryEffect, state, columns);
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
@@ -88,7 +89,7 @@ function buildEntryDetail(
   row: IndexedEntry,
   rowBytes: RowBytes,
   entryEffect: EntryEffect | undefined,
-  { chosenFormat, areSecretsMasked, pattern }: InspectorState,
+  { chosenFormat, areSecretsMasked, pattern, indexName }: InspectorState,
   columns: number,
 ): DetailContent {
   const { bytes } = rowBytes;
@@ -102,7 +103,7 @@ function buildEntryDetail(
   const isNative = entry.foreign === undefined;
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const maskedNote = entry === unmaskedEntry ? [] : wrapToLines(SECRETS_MASKED_NOTE, columns, 'note');
-  const effectLines = renderEntryEffect(entryEffect, columns);
+  const effectLines = renderEntryEffect(entryEffect, columns, indexName);
   const payloadSummary = highlightMatches(content.summary, pattern);
   const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
   const valueDiff = highlightMatches(effectLines.diffLines, pattern);
@@ -138,12 +139,12 @@ function buildDamageDetail(
   };
 }
 
-function describeNeighbours(log: RowLookup, rowNumber: number): readonly string[] {
+function describeNeighbours(log: RowLookup, { cursor, indexName }: InspectorState): readonly string[] {
   const describe = (row: IndexedRow | undefined) => {
     if (row === undefined) return 'nothing';
-    return row.type === 'entry' ? `index ${row.index}, term ${row.term}` : row.kind;
+    return row.type === 'entry' ? formatPosition(row, indexName) : row.kind;
   };
-  return [`before it: ${describe(findRow(log, rowNumber - 1))}`, `after it: ${describe(findRow(log, rowNumber + 1))}`];
+  return [`before it: ${describe(findRow(log, cursor - 1))}`, `after it: ${describe(findRow(log, cursor + 1))}`];
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */
@@ -182,9 +183,13 @@ function createTextBody(text: readonly string[], footer: readonly Line[], patter
   return { lineCount: text.length + footer.length, renderRange };
 }
 
-function formatTitle(row: IndexedRow): string {
+function formatPosition({ index, term }: IndexedEntry, indexName: IndexName): string {
+  return indexName === 'index' ? `index ${index}, term ${term}` : `${indexName} ${index}`;
+}
+
+function formatTitle(row: IndexedRow, indexName: IndexName): string {
   const fileLocation = `offset ${row.offset} of ${row.segment.name}`;
-  if (row.type === 'entry') return `index ${row.index}, term ${row.term}, ${fileLocation}`;
+  if (row.type === 'entry') return `${formatPosition(row, indexName)}, ${fileLocation}`;
   return `${isPreallocated(row) ? 'zeros' : 'damage'} at ${fileLocation}`;
 }
 

@@ -4,6 +4,7 @@
 import { formatTextPreview, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
+import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';
@@ -27,7 +28,11 @@ export interface EffectLines {
   readonly diffLines: readonly Line[];
 }
 
-export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns: number): EffectLines {
+export function renderEntryEffect(
+  entryEffect: EntryEffect | undefined,
+  columns: number,
+  indexName: IndexName,
+): EffectLines {
   if (entryEffect?.operation === undefined) return { summaryLines: [], diffLines: [] };
   const { operation, history, keyPosition, keyCount } = entryEffect;
   const keyLabel = `key ${keyPosition} of ${keyCount} (o): ${escapeControlCharacters(operation.key)}`;
@@ -51,7 +56,7 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
       // A diff of at most one removed and one added line would only repeat the summary.
       const isRepetition = diff.length <= 2 && measureText(summary) <= columns && change?.after !== null;
       return {
-        summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns)],
+        summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns, indexName)],
         diffLines: isRepetition ? [] : renderDiffHunks(diff),
       };
     }
@@ -91,15 +96,16 @@ function describeNoChange({ operation, mayBeRetry }: EntryEffect): string {
 function renderNeighbourChanges(
   { change, previous, next, resumedAt: resumedAtIndex, isReading }: KeyChangeContext,
   columns: number,
+  indexName: IndexName,
 ): readonly Line[] {
   const noEarlierText =
     resumedAtIndex === undefined
       ? 'no earlier change in the log'
-      : `unknown before index ${resumedAtIndex}: entries are missing`;
+      : `unknown before ${indexName} ${resumedAtIndex}: entries are missing`;
   const describeNeighbour = (name: string, other: KeyChange | undefined, textIfNone: string, direction: string) => {
     if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : textIfNone;
     const interval = change === undefined ? undefined : formatTimeBetween(change, other);
-    return `${name}: index ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
+    return `${name}: ${indexName} ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
   };
   const previousText = describeNeighbour('previous change (C)', previous, noEarlierText, 'before');
   const nextText = describeNeighbour('next (c)', next, 'no later change', 'after');

@@ -316,7 +316,11 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   if (pendingKeys === "'") return jumpToMark(withoutPendingKeys, character === "'" ? '' : character, log);
   if (DIGIT.test(character)) {
     const digits = `${pendingKeys}${character}`.slice(0, INDEX_DIGITS_MAX);
-    return { ...state, pendingKeys: digits, message: `${digits}: G goes to this index, % to this part of the log` };
+    return {
+      ...state,
+      pendingKeys: digits,
+      message: `${digits}: G goes to this ${state.indexName}, % to this part of the log`,
+    };
   }
   if (pendingKeys === '') {
     if (character === 'm') return { ...setMark(withoutPendingKeys, '', log), pendingKeys: 'm' };

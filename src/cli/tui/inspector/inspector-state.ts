@@ -3,6 +3,7 @@
 
 import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
+import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
@@ -74,6 +75,7 @@ export interface InspectorState {
   /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
+  readonly indexName: IndexName;
   /** The first visible line of the help; undefined if the help is closed. */
   readonly helpTop: number | undefined;
   readonly prompt: Prompt | undefined;
@@ -148,6 +150,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     stateView: undefined,
     isFollowing: false,
     areSecretsMasked: true,
+    indexName: 'index',
     helpTop: undefined,
     prompt: undefined,
     promptHistory: [],

@@ -118,8 +118,15 @@ function renderStatusLine(state: InspectorState, { log }: InspectorData): Line {
   return justifyLine([span(position), span('   ? help   q quit', 'dim')], activity, size.columns);
 }
 
-function listActivities({ progress, search, filter, isFollowing, pendingJump }: InspectorState): readonly string[] {
-  const target = typeof pendingJump === 'bigint' ? `index ${pendingJump}` : `the ${pendingJump}`;
+function listActivities({
+  progress,
+  search,
+  filter,
+  isFollowing,
+  pendingJump,
+  indexName,
+}: InspectorState): readonly string[] {
+  const target = typeof pendingJump === 'bigint' ? `${indexName} ${pendingJump}` : `the ${pendingJump}`;
   return [
     search === undefined ? '' : describeSearch(search),
     pendingJump === undefined ? '' : `going to ${target} (Esc stops)`,

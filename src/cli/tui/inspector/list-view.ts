@@ -87,13 +87,14 @@ const SIZE_COLUMN: Column = {
 };
 
 /** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
-function chooseColumns({ size, screenMetrics }: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
+function chooseColumns({ size, screenMetrics, indexName }: InspectorState): readonly Column[] {
   // There is no checksum column: a bad checksum is listed as damage, and the detail pane shows the value.
   const timeColumns = screenMetrics.hasTimestamps ? [TIME_COLUMN] : [];
-  if (size.columns >= 120) return [OFFSET_COLUMN, INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
-  if (size.columns >= 100) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
-  if (size.columns >= 60) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN];
-  return [INDEX_COLUMN, TERM_COLUMN, KIND_COLUMN];
+  const position = indexName === 'index' ? [INDEX_COLUMN, TERM_COLUMN] : [{ ...INDEX_COLUMN, title: indexName }];
+  if (size.columns >= 120) return [OFFSET_COLUMN, ...position, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
+  if (size.columns >= 100) return [...position, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
+  if (size.columns >= 60) return [...position, ...timeColumns, KIND_COLUMN];
+  return [...position, KIND_COLUMN];
 }
 
 const COLUMN_GAP = '  ';

@@ -10,16 +10,22 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
   if (nearest?.isExact === true) return jumpRememberingOrigin(state, nearest.row, log);
   if (!areRowsLoaded(state)) return { ...state, pendingJump: index };
   if (state.filter !== undefined)
-    return { ...state, message: `Index ${index} does not match. & and Enter list all rows.` };
+    return {
+      ...state,
+      message: `${state.indexName === 'index' ? 'Index' : 'Revision'} ${index} does not match. & and Enter list all rows.`,
+    };
   if (nearest === undefined) return { ...state, message: 'The log is empty.' };
   const lastIndex = findLastIndex(log);
   const hint =
     lastIndex !== undefined && index > lastIndex
       ? ` The last one is ${lastIndex}.`
-      : index === 0n
+      : index === 0n && state.indexName === 'index'
         ? ' The first one is 1.'
         : ' It would be here.';
-  return { ...jumpRememberingOrigin(state, nearest.row, log), message: `There is no index ${index}.${hint}` };
+  return {
+    ...jumpRememberingOrigin(state, nearest.row, log),
+    message: `There is no ${state.indexName} ${index}.${hint}`,
+  };
 }
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */

@@ -7,6 +7,7 @@ import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
+import { getIndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
@@ -91,7 +92,8 @@ class Inspector {
       isPaused: () => this.#activeSearch !== undefined,
       onError: this.#screen.fail,
     });
-    this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked };
+    const indexName = getIndexName(request.location);
+    this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked, indexName };
   }
 
   async run(): Promise<InspectorExit> {

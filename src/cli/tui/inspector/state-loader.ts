@@ -2,6 +2,7 @@ import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { type StateLookupResult, StateTimeline, type TimelineOptions } from '../../../inspect/replay/state-timeline.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';
 
@@ -28,8 +29,11 @@ export class KvStateLoader {
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
-    if (createLogSource(this.#location).system !== 'raft')
-      return { type: 'refused', reason: 'The state is available only for logs of this program.' };
+    if (createLogSource(this.#location).system !== 'raft') {
+      const flag = inspectorState.indexName === 'index' ? '--at' : '--revision';
+      const command = `raft log state ${quoteShellArg(this.#options.logName)} ${flag} ${row.index}`;
+      return { type: 'refused', reason: `This pane is only for logs of this program. Use: ${command}` };
+    }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
     if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };
     this.#timeline ??= new StateTimeline(this.#location, this.#options);
