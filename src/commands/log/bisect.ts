@@ -9,6 +9,7 @@ import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
+import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import {
   type BisectChange,
   type BisectResult,
@@ -17,6 +18,7 @@ import {
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { getIndexName, type IndexName } from '../../inspect/source/foreign/etcd-past.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -59,13 +61,20 @@ With --machine FILE, state is that of the machine, and text replaces key and val
       return await bisectLog(createLogSource(location), condition, { ...options, secrets: masker });
     });
     for (const gapNote of result.gaps) this.note(gapNote);
-    if (result.type === 'none') throw createNoMatchError(result);
-    const { row, changes, keys } = result;
-    this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
-      [formatInspectHeading(), formatInspectRow(row), ...changes.map(formatKeyChange)].join('\n'),
+    if (result.type === 'none') throw createNoMatchError(result, getIndexName(location));
+    const { row, revision, changes, keys } = result;
+    this.printResult({ ...row, revision: revision?.toString(), change: changes[0] ?? null, changes, keys }, () =>
+      [...formatMatch(row, revision), ...changes.map(formatKeyChange)].join('\n'),
     );
     this.warnIfSecretsShown(flags, masker);
   }
+}
+
+function formatMatch(row: InspectRow, revision: number | undefined): readonly string[] {
+  // A change that only a database or backup of etcd has comes without an index and a term.
+  return row.type === 'entry' && row.term === '0' && revision !== undefined
+    ? [formatInspectHeading('revision'), formatInspectRow({ ...row, index: String(revision) }, 'revision')]
+    : [formatInspectHeading(), formatInspectRow(row)];
 }
 
 function formatKeyChange(change: BisectChange): string {
@@ -75,17 +84,16 @@ function formatKeyChange(change: BisectChange): string {
   );
 }
 
-function createNoMatchError({
-  lastIndex,
-  wasAlwaysTrue,
-  heldBefore: wasTrueInitially,
-}: Extract<BisectResult, { type: 'none' }>): RaftError {
+function createNoMatchError(
+  { lastIndex, wasAlwaysTrue, heldBefore: wasTrueInitially }: Extract<BisectResult, { type: 'none' }>,
+  indexName: IndexName,
+): RaftError {
   if (lastIndex === 0n) return new RaftError('answered-no', 'The log has no entries.');
   if (wasTrueInitially && !wasAlwaysTrue)
     return new RaftError(
       'answered-no',
-      `No entry up to index ${lastIndex} made the condition true. It was true when the state became known.`,
+      `No entry up to ${indexName} ${lastIndex} made the condition true. It was true when the state became known.`,
     );
   const verdict = wasAlwaysTrue ? 'true from the beginning' : 'never true';
-  return new RaftError('answered-no', `The condition is ${verdict}, up to index ${lastIndex}.`);
+  return new RaftError('answered-no', `The condition is ${verdict}, up to ${indexName} ${lastIndex}.`);
 }

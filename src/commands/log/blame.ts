@@ -14,10 +14,13 @@ import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readAuditLog } from '../../inspect/source/foreign/audit-log.ts';
+import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { KeyAudit } from '../../inspect/systems/etcd/kubernetes/key-audit.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogBlame extends LogCommand {
   static override summary = 'Show the history of a key or a lock, the oldest change first.';
@@ -100,10 +103,7 @@ writing.`;
       );
     }
     if (currentItem === undefined && heldLocks.length > 0) return;
-    if (currentItem === undefined)
-      throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, {
-        suggestions: suggestKeyLookup((await createLogSource(location).identifyOrigin()).program, logName),
-      });
+    if (currentItem === undefined) throw await createNoChangeError(location, logName, key);
     this.printResult(currentItem, () =>
       escapeLineIfTty(
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,
@@ -126,4 +126,20 @@ writing.`;
     this.note(`Reading the log of ${name}, which has the most committed entries.`);
     return dataDir;
   }
+}
+
+async function createNoChangeError(location: LogLocation, logName: string, key: string): Promise<RaftError> {
+  const source = createLogSource(location);
+  // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
+  const state =
+    source.system === 'etcd' ? await readStateAt(location, { needsValue: () => false }).catch(() => {}) : undefined;
+  for (const item of state?.items ?? []) {
+    if (item.key !== key) continue;
+    const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
+    const suggestion = `raft log state ${quoteShellArg(logName)} --value ${quoteShellArg(key)}`;
+    return new RaftError('answered-no', message, { suggestions: [suggestion] });
+  }
+  return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, {
+    suggestions: suggestKeyLookup((await source.identifyOrigin()).program, logName),
+  });
 }
