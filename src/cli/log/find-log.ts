@@ -5,6 +5,7 @@ import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
@@ -44,7 +45,7 @@ export interface ResolvedLog {
 /**
  * Finds a log by path, by the name of a node in the cluster directory, or on standard input (`-`). An existing path
  * takes precedence. Calls `note` if it cannot tell whether a node is writing to the log. Errors: `no-such-file`;
- * `damaged` if a node's log is missing.
+ * `damaged` if a node's log is missing, or for a cut backup.
  */
 export async function findLog(
   name: string,
@@ -53,6 +54,7 @@ export async function findLog(
 ): Promise<ResolvedLog> {
   const path = name === STDIO_PATH ? name : await resolveLogPath(name, clusterDir);
   const readablePath = await getReadablePath(path);
+  await throwIfUnrecognizable(readablePath, name);
   if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
   const location = await locateLogOrExplain(path, clusterDir);
   return { location, writerStatus: await detectWriterStatus(location, note) };

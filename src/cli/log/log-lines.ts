@@ -2,6 +2,7 @@
 
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import type { IndexName } from '../../inspect/source/foreign/etcd-past.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
@@ -16,8 +17,8 @@ const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 
 
 type ColumnName = keyof typeof COLUMN_WIDTHS | 'command';
 
-export function formatInspectHeading(): string {
-  return formatCells((column) => column);
+export function formatInspectHeading(indexName: IndexName = 'index'): string {
+  return formatCells((column) => (column === 'index' ? indexName : column), indexName);
 }
 
 /** Returns the width left for the command column. It has a minimum, because some terminals report a width of 0. */
@@ -26,14 +27,14 @@ export function computeCommandWidth(terminalWidth: number): number {
   return Math.max(PREVIEW_CHARACTERS_MAX, terminalWidth - fixedColumnsWidth);
 }
 
-export function formatInspectRow(row: InspectRow): string {
+export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'): string {
   if (row.type === 'entry') {
     // `timeIs` is the accuracy of the time.
     const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
     const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, command };
-    return formatCells((column) => cells[column]);
+    return formatCells((column) => cells[column], indexName);
   }
   const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
   const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
@@ -101,12 +102,12 @@ function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: V
   return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
 }
 
-function formatCells(getCell: (column: ColumnName) => string): string {
+function formatCells(getCell: (column: ColumnName) => string, indexName: IndexName): string {
   const alignRight = (column: keyof typeof COLUMN_WIDTHS) => getCell(column).padStart(COLUMN_WIDTHS[column]);
   const time = getCell('time');
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
   const timeCell = (time.length > COLUMN_WIDTHS.time ? time : ` ${time}`).padEnd(COLUMN_WIDTHS.time + 1);
-  const position = `${alignRight('offset')}  ${alignRight('index')}  ${alignRight('term')}`;
+  const position = `${alignRight('offset')}  ${alignRight('index')}${indexName === 'index' ? `  ${alignRight('term')}` : ''}`;
   const kind = getCell('kind').padEnd(COLUMN_WIDTHS.kind);
   return `${position} ${timeCell}  ${alignRight('size')}  ${kind}  ${getCell('command')}`.trimEnd();
 }

@@ -16,6 +16,7 @@ import { type InspectRow, inspectLog, maskItemSecrets, toInspectRow } from '../.
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { startReplay } from '../../inspect/replay/replay.ts';
+import { getIndexName } from '../../inspect/source/foreign/etcd-past.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
@@ -66,7 +67,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       const request = { location, writerStatus, machine, ...selectionOptions, name: args.log };
       return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     }
-    this.print(formatInspectHeading());
+    this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
@@ -80,7 +81,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       secrets: masker,
       previewMax: this.#previewLengthMax,
     };
-    for await (const row of inspectLog(location, options)) await this.#printRow(row);
+    for await (const row of inspectLog(location, options)) await this.#printRow(row, location);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
   }
@@ -111,13 +112,13 @@ and works while a node is writing: an unfinished write does not count as damage.
       }
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = masker.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewLengthMax));
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewLengthMax), location);
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }
   }
 
-  async #printRow(row: InspectRow): Promise<void> {
-    await this.writeResult(row, () => formatInspectRow(row));
+  async #printRow(row: InspectRow, location: LogLocation): Promise<void> {
+    await this.writeResult(row, () => formatInspectRow(row, getIndexName(location)));
   }
 }

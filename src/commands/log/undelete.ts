@@ -5,10 +5,8 @@ import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts
 import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
-import { throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -62,7 +60,6 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     if (output !== undefined && !isChosen && since === undefined)
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs the name of a file.');
-    await throwIfUnrecognizable(await getReadablePath(args.log), args.log);
     const { location } = await this.requirePast(args.log, flags);
     const source = createLogSource(location);
     if (source.system !== 'etcd') throw new RaftError('unsupported', `${args.log} is not data of etcd.`);

@@ -52,6 +52,8 @@ export interface BisectChange extends ReplayedChange, NamespacedKey {
 interface BisectMatch {
   readonly type: 'found';
   readonly row: InspectRow;
+  /** The revision of etcd that the entry made. */
+  readonly revision?: number | undefined;
   readonly changes: readonly BisectChange[];
   /** The number of keys after the entry; null for a machine without keys. */
   readonly keys: number | null;
@@ -116,7 +118,14 @@ export async function bisectLog(
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
         const changes = toBisectChanges(entry, secrets);
-        return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
+        return {
+          type: 'found',
+          row,
+          revision: effect.revision,
+          changes,
+          keys: state.size,
+          gaps: describeGaps(replay.gaps),
+        };
       }
       wasTrue = isTrue;
       wasAlwaysTrue &&= isTrue;

@@ -83,7 +83,7 @@ describe('dump', () => {
     expect((await collect(dumpLog(location))).map((row) => 'time' in row && row.time)).toEqual(
       times.map((time) => time ?? false),
     );
-    const lines = (await collect(inspectLog(location))).map(formatInspectRow);
+    const lines = (await collect(inspectLog(location))).map((row) => formatInspectRow(row));
     expect(lines.map((line) => line.includes(' 2026-01-31 12:00:00 '))).toEqual([true, false, true]);
   });
 

@@ -44,7 +44,7 @@ async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly 
   const isLogEnough = async () =>
     location.backups === undefined &&
     (await beginsWithEmptyState(location)) &&
-    (includesSavedRevisions !== true || (await reachesDatabase(location)));
+    (await reachesDatabase(location, { signal: options.signal }));
   if (format.system !== 'etcd' || (await isLogEnough())) {
     const files = createServerFiles(dirname(location.segments[0].path), stateBytesMax);
     return yield* applyEntries(options, await format.listSavedStates(files));
