@@ -17,6 +17,7 @@ import {
   bisectMachineLog,
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
+import { bisectLargeLog, isLargeEtcd } from '../../inspect/replay/bisect-large.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getIndexName, type IndexName } from '../../inspect/source/foreign/etcd-past.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
@@ -58,7 +59,8 @@ With --machine FILE, state is that of the machine, and text replaces key and val
       const options = { writerStatus, progress: await createLogProgress(location, update) };
       if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
       const condition = await compileBisectCondition(flags.when);
-      return await bisectLog(createLogSource(location), condition, { ...options, secrets: masker });
+      const bisect = (await isLargeEtcd(location)) ? bisectLargeLog : bisectLog;
+      return await bisect(createLogSource(location), condition, { ...options, secrets: masker });
     });
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw createNoMatchError(result, getIndexName(location));

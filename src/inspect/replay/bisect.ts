@@ -6,6 +6,7 @@ import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
 import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
+import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { type NamespacedKey, qualifyKey, SECRET_MASK } from '../systems/foreign-entry.ts';
 import { formatAssumption } from '../systems/foreign-replay.ts';
@@ -79,7 +80,7 @@ export function compileBisectCondition(text: string): Promise<Expression<Conditi
 /** Finds the first entry that makes a condition true. The search is linear, since a condition can flip many times. */
 export async function bisectLog(
   source: ReplaySource,
-  condition: Expression<ConditionVariables>,
+  condition: Pick<Expression<ConditionVariables>, 'evaluate' | 'stringLiterals'>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({
@@ -103,7 +104,10 @@ export async function bisectLog(
       const { segmentItem, frame, effect, restored: restoredItems } = entry;
       if (restoredItems !== undefined) {
         state.clear();
-        for (const item of restoredItems) state.set(toStateKey(item), valueToText(item.value));
+        for (const item of restoredItems) {
+          throwIfHeapIsFull();
+          state.set(toStateKey(item), valueToText(item.value));
+        }
         wasTrue = evaluateWithoutEntry(frame.index - 1n);
         wasAlwaysTrue &&= wasTrue;
         heldBefore ||= wasTrue;

@@ -100,10 +100,13 @@ export function isValueNeeded(item: NamespacedKey, { needsValue }: ForeignReplay
   return needsValue(item.key) || (item.namespace !== undefined && needsValue(qualifyKey(item)));
 }
 
+/** Reads a value again that a replay has released. Throws `damaged` unless it still has the checksum `crc`. */
+export type RereadValue = (offset: number, length: number, crc: number) => Uint8Array;
+
 /** Rebuilds the state of a server from its log. */
 export interface ForeignReplay {
-  /** For `includesAllKeys`, see `ChangeHistoryRequest`. */
-  apply(entry: LogEntry, includesAllKeys?: boolean): ForeignEffect;
+  /** For `includesAllKeys`, see `ChangeHistoryRequest`. `reread` reads parts of the entry's command. */
+  apply(entry: LogEntry, includesAllKeys?: boolean, reread?: RereadValue): ForeignEffect;
   /** Lists the current keys and their values, sorted by key. */
   listItems(): Iterable<KeyStateItem>;
   listObjects?(): readonly StateObject[];

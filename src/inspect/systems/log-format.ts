@@ -11,6 +11,7 @@ import type {
   ForeignClock,
   ForeignReplay,
   ForeignReplayOptions,
+  RereadValue,
   SavedReplay,
   SavedStateSource,
 } from './foreign-replay.ts';
@@ -79,7 +80,7 @@ export interface ServerFiles {
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
   /** Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file is missing. */
-  read<T>(path: string, createSteps: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
+  read<T>(path: string, createSteps: (fileBytes: number, reread: RereadValue) => ReadSteps<T>): Promise<T | undefined>;
 }
 
 /** The result of reading a log to its end. */
@@ -171,7 +172,7 @@ export interface StateFormat {
   /** Returns the flags that the system's client needs on this machine. Paths are relative to the database's directory. */
   findClientFlags?(files: ServerFiles): Promise<string>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
-  readKeys(needsValue: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
+  readKeys(needsValue: (key: string) => boolean, reread: RereadValue): ReadSteps<SavedReplay | undefined>;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[], report: StateReport): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */

@@ -4,6 +4,7 @@ import type { ChangeHistoryRequest, LogReplay, ReplayGaps } from '../../replay/l
 import type { ForeignEffect, ForeignReplay, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
+import { collectItems, throwIfHeapIsFull } from './bounded-memory.ts';
 import { EtcdPast, isRevisionLog, reachesDatabase } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
 import { beginsWithEmptyState, readForeignBatches } from './read.ts';
@@ -77,6 +78,7 @@ async function* applyEntries(
     startsFromNonEmptyState = isNonEmpty;
   };
   for await (const batch of readForeignBatches(location, { onInitialState, signal })) {
+    throwIfHeapIsFull();
     let entries: ChangeEntry[] = [];
     timeSlice.restart();
     for (const segmentItem of batch) {
@@ -99,7 +101,7 @@ async function* applyEntries(
       const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
       if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
       const restoredItems =
-        needsRestoredItems && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
+        needsRestoredItems && savedState !== undefined ? collectItems(savedState.replay.listItems()) : undefined;
       if (isFirstEntry) gaps.isInitialStateUnknown = !knowsAllKeys;
       expectedIndex = index + 1n;
       let effect = replay.apply(frame, options.includesAllKeys);

@@ -90,7 +90,7 @@ export async function readPastKeys(
   needsValue: (key: string) => boolean,
   moment?: PastMoment,
 ): Promise<SavedReplay | undefined> {
-  const saved = await runFileParser(path, () => readSavedKeys(needsValue, moment));
+  const saved = await runFileParser(path, (_, reread) => readSavedKeys(needsValue, reread, moment));
   return moment !== undefined || saved?.index === index ? saved : undefined;
 }
 
@@ -140,15 +140,17 @@ export class EtcdPast {
     return new EtcdPast(location, database, backups, signal);
   }
 
-  /** Lists the exact states from which the log can be replayed, newest first. */
-  async listStarts(): Promise<readonly (SavedStateSource & { readonly index: bigint })[]> {
+  /** Lists the exact states from which the log can be replayed, newest first. A backup can start at `revision`. */
+  async listStarts(revision = 0n): Promise<readonly (SavedStateSource & { readonly index: bigint })[]> {
     const toStart = (file: PastFile, index: bigint, moment?: PastMoment) => ({
       index,
       read: (needsValue: (key: string) => boolean) => readPastKeys(file, needsValue, moment),
     });
     const database = this.database;
-    if (isRevisionLog(this.#location) && database !== undefined)
-      return [toStart(database, BigInt(database.firstRevision), { revision: database.firstRevision })];
+    if (isRevisionLog(this.#location) && database !== undefined) {
+      const start = Math.max(database.firstRevision, Math.min(Number(revision), database.lastRevision));
+      return [toStart(database, BigInt(start), { revision: start })];
+    }
     return (await this.placeFiles())
       .flatMap((file) => [
         ...(file.place !== undefined || file.path === database?.path ? [toStart(file, file.index)] : []),

@@ -3,6 +3,7 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import type { ChangeHistoryRequest, ReplayedEntry } from '../../replay/log-replay.ts';
 import type { ForeignEffect, TimeHint } from '../../systems/foreign-replay.ts';
+import { collectItems, throwIfHeapIsFull } from './bounded-memory.ts';
 import { createUnreadableFileError, locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
 import { readForeignBatches } from './read.ts';
 
@@ -78,11 +79,12 @@ async function* replayRevisions(
   // An entry without changes carries the state, because the file may have no later revision.
   const frame = { offset: 0, index: hidesIndexes ? 0n : BigInt(startRevision), term: 0n, command: EMPTY_BYTES };
   const segmentItem = { segment: location.segments[0], item: { type: 'entry', frame } } as const;
-  const restored = needsRestoredItems ? [...replay.listItems()] : undefined;
+  const restored = needsRestoredItems ? collectItems(replay.listItems()) : undefined;
   const followsGap = startRevision > Math.max(1, knownRevision);
   yield [{ segmentItem, frame, effect: { changes: [] }, restored, followsGap, isExact: true }];
   let earlierTime: TimeHint | undefined;
   for await (const batch of readForeignBatches(location, { signal })) {
+    throwIfHeapIsFull();
     yield batch.flatMap(({ segment, item }) => {
       if (item.type === 'problem') throw createUnreadableFileError(file.name);
       if (item.frame.index <= startRevision || item.frame.index > lastRevision) return [];

@@ -3,9 +3,11 @@ import { join, resolve } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
+import type { RereadValue } from '../../systems/foreign-replay.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
 import { createUnreadableLogError } from '../read-error.ts';
+import { createFileRereader, throwIfHeapIsFull } from './bounded-memory.ts';
 
 /**
  * Gives the parser of a foreign log (etcd, Consul, Nomad, Vault) read access to the server's other files, by paths
@@ -17,29 +19,32 @@ export function createServerFiles(directory: string, fileBytesMax: number = Numb
     absoluteDirectory: resolve(directory),
     list: (path) => listDirectory(join(directory, path)),
     read: async (path, createParser) =>
-      await runFileParser(join(directory, path), (fileBytes) => {
+      await runFileParser(join(directory, path), (fileBytes, reread) => {
         if (fileBytes > fileBytesMax) throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
-        return createParser(fileBytes);
+        return createParser(fileBytes, reread);
       }),
   };
 }
 
 /**
  * Runs a parser against a file and returns its result. The parser is a generator that yields the byte ranges that it
- * needs. Returns undefined if the file does not exist. Errors: `not-permitted`, `disk-failed`.
+ * needs. Returns undefined if the file does not exist. Errors: `not-permitted`, `disk-failed`, `too-large`.
  */
 export async function runFileParser<T>(
   path: string,
-  createParser: (fileBytes: number) => ReadSteps<T>,
+  createParser: (fileBytes: number, reread: RereadValue) => ReadSteps<T>,
 ): Promise<T | undefined> {
   await using file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;
     throw error;
   });
   if (file === undefined) return undefined;
-  const parser = createParser((await file.readSizeAndMtime()).bytes);
+  const parser = createParser((await file.readSizeAndMtime()).bytes, createFileRereader(path));
   let step = parser.next();
-  while (step.done !== true) step = parser.next(await file.read(step.value.position, step.value.length));
+  while (step.done !== true) {
+    throwIfHeapIsFull();
+    step = parser.next(await file.read(step.value.position, step.value.length));
+  }
   return step.value;
 }
 

@@ -174,7 +174,7 @@ async function findStateLoader(path: string, needsValue: (key: string) => boolea
   const directory = findSnapshotDirectory(path);
   if (directory !== undefined) return () => loadSnapshot('.', createServerFiles(directory), needsValue);
   const format = await detectStateFormat(path);
-  if (format !== undefined) return () => runFileParser(path, () => format.readKeys(needsValue));
+  if (format !== undefined) return () => runFileParser(path, (_, reread) => format.readKeys(needsValue, reread));
   return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;
 }
 

@@ -5,6 +5,7 @@ import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-re
 import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
+import { createEntryRereader, throwIfHeapIsFull } from './bounded-memory.ts';
 import { EtcdPast, getIndexName, isRevisionLog, reachesDatabase, readDatabaseIndex } from './etcd-past.ts';
 import { ForeignRecorder } from './key-history.ts';
 import type { LastEntryEstimate } from './log-times.ts';
@@ -27,7 +28,8 @@ export async function openStateReplay(
   const targetIndex = target instanceof Date ? estimate?.index : target;
   const past = base?.past ?? (await openPastIfNeeded(location, targetIndex));
   const candidates =
-    (await past?.listStarts()) ?? (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
+    (await past?.listStarts(targetIndex ?? BigInt(Number.MAX_SAFE_INTEGER))) ??
+    (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
   const { saved, skippedIndexes } = await findSavedState(candidates, base?.index ?? targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
@@ -47,6 +49,7 @@ export async function openStateReplay(
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     let { index: appliedIndex } = start;
     for await (const batch of readForeignBatches(location, { onInitialState })) {
+      throwIfHeapIsFull();
       for (const segmentItem of batch) {
         progress?.(segmentItem);
         const { item } = segmentItem;
@@ -59,7 +62,7 @@ export async function openStateReplay(
           throw await createError(skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isContiguous) throw await createLogGapError(location, appliedIndex, past);
         appliedIndex = frame.index;
-        const effect = replay.apply(frame);
+        const effect = replay.apply(frame, false, createEntryRereader(segmentItem.segment.path, format, frame));
         if (effect.isUncertain === true) throw createUncertainEntryError(frame.index);
         yield [{ segmentItem, frame, effect }];
       }

@@ -70,7 +70,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   listSavedStates: (files) => [
-    { read: (needsValue) => files.read(ETCD_DATABASE_PATH, () => readSavedKeys(needsValue)) },
+    { read: (needsValue) => files.read(ETCD_DATABASE_PATH, (_, reread) => readSavedKeys(needsValue, reread)) },
   ],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: { discardsUncommitted: true },

@@ -64,7 +64,7 @@ function inMemory(files: ReadonlyMap<string, Uint8Array>, budget: { bytesLeft: n
     read: async (path, reading) => {
       const bytes = files.get(join(directory, path));
       if (bytes === undefined) return undefined;
-      const computation = reading(bytes.length);
+      const computation = reading(bytes.length, (offset, length) => bytes.subarray(offset, offset + length));
       let step = computation.next();
       while (step.done !== true && budget.bytesLeft > 0) {
         const { position, length } = step.value;

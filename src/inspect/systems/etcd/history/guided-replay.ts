@@ -59,8 +59,9 @@ export class GuidedReplay {
   readonly #lenientReplay: EtcdReplay;
   readonly #present: Present;
   readonly #needsFullValue: (key: BinaryKey) => boolean;
-  /** For each later revision, the sum of the hashes of its changes. */
-  readonly #expectedHashes = new Map<number, number>();
+  /** For each revision from `#firstExpected` on, the sum of the hashes of its changes. */
+  readonly #expectedHashes: number[] = [];
+  #firstExpected = 0;
   #exactReplay: EtcdReplay | undefined;
 
   constructor(keys: PastKeyStore, present: Present, needsFullValue: (key: BinaryKey) => boolean) {
@@ -71,7 +72,9 @@ export class GuidedReplay {
   }
 
   expect({ revision, key, stored }: KeyRecord): void {
-    this.#expectedHashes.set(revision, (this.#expectedHashes.get(revision) ?? 0) + hashChange(key, stored, true));
+    this.#firstExpected ||= revision;
+    const position = revision - this.#firstExpected;
+    this.#expectedHashes[position] = (this.#expectedHashes[position] ?? 0) + hashChange(key, stored, true);
   }
 
   apply(request: EtcdRequest, index: bigint): EtcdApplyResult {
@@ -83,7 +86,7 @@ export class GuidedReplay {
     const result = this.#lenientReplay.apply(request);
     let hash = 0;
     for (const { key, after } of result.changes) hash += hashChange(key, after, this.#needsFullValue(key));
-    if (result.changes.length === 0 || hash === this.#expectedHashes.get(revision + 1)) return result;
+    if (result.changes.length === 0 || hash === this.#expectedHashes[revision + 1 - this.#firstExpected]) return result;
     for (const { key, before } of result.changes.toReversed()) {
       if (before === undefined) this.keys.delete(key);
       else this.keys.putBack(key, before);

@@ -21,6 +21,7 @@ export interface KeyRecord {
   /** Where the record is in the file, including its revision. */
   readonly offset: number;
   readonly bytes: number;
+  readonly valueOffset: number;
 }
 
 export interface EtcdDatabase {
@@ -83,5 +84,14 @@ export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offs
   const [revision, bytes] = [decodeUint64BE(revisionKey), revisionKey.length + keyValue.length];
   // The key of a record is its revision, an underscore, and its position in that revision.
   const isFirstOfRevision = decodeUint64BE(revisionKey.subarray(9)) === 0;
-  return { revision, isFirstOfRevision, key, stored: isTombstone(revisionKey) ? undefined : stored, offset, bytes };
+  const valueOffset = offset + revisionKey.length + stored.value.byteOffset - keyValue.byteOffset;
+  return {
+    revision,
+    isFirstOfRevision,
+    key,
+    stored: isTombstone(revisionKey) ? undefined : stored,
+    offset,
+    bytes,
+    valueOffset,
+  };
 }

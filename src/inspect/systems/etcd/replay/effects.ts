@@ -7,6 +7,7 @@ import {
   type ForeignReplay,
   type ForeignReplayOptions,
   formatStoredValue,
+  type RereadValue,
   UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
 import { findResourcePrefix, formatEtcdId } from '../describe-entry.ts';
@@ -60,7 +61,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     );
   }
 
-  apply({ index, command, foreign }: LogEntry, includesAllKeys = false): ForeignEffect {
+  apply({ index, command, foreign }: LogEntry, includesAllKeys = false, reread?: RereadValue): ForeignEffect {
     const request = decodeEtcdRequest(command);
     const changedMember =
       request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
@@ -68,6 +69,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
     const { header, operation } = request;
+    this.#replay.keys.values.origin = reread && { bytes: command, offset: 0, reread };
     const { changes, refusal, revokedLease, caveat } = this.#replay.apply(request, index);
     const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
     // The API server makes each write depend on the key's revision. A plain put of a saved object is not its write.
@@ -89,9 +91,31 @@ export class EtcdEffectReplay implements ForeignReplay {
   *listItems(): Generator<EtcdItem> {
     for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
-      if (item !== undefined)
-        yield { ...toEtcdItem(decodeKeyText(key), item.value, item.modRevision), etcd: { key, stored: item } };
+      if (item !== undefined) yield new StoredItem({ key, stored: item });
     }
+  }
+}
+
+/** Uses the value only on demand, because it may have to be read from a file. */
+class StoredItem implements EtcdItem {
+  readonly key: string;
+  readonly revision: number;
+  readonly etcd: NonNullable<EtcdItem['etcd']>;
+  readonly describe = summarizeKubernetesValue;
+  readonly maskParts = maskKubernetesObject;
+
+  constructor(etcd: StoredItem['etcd']) {
+    this.key = decodeKeyText(etcd.key);
+    this.revision = etcd.stored.modRevision;
+    this.etcd = etcd;
+  }
+
+  get value(): Uint8Array {
+    return this.etcd.stored.value;
+  }
+
+  get isSecret(): boolean {
+    return isKubernetesSecret(this.key, this.value);
   }
 }
 

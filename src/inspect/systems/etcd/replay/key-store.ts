@@ -3,16 +3,9 @@ import { compareBigInts } from '../../../../lib/math.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 import { copyOrFingerprint } from '../../foreign-replay.ts';
 import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../request.ts';
+import { type StoredKey, ValueCache } from './value-cache.ts';
 
-export interface StoredKey {
-  readonly value: Uint8Array;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  /** The number of puts since the key was created, including the first. */
-  readonly version: number;
-  /** The ID of the attached lease; 0n for none. */
-  readonly lease: bigint;
-}
+export type { StoredKey };
 
 /**
  * A boolean that may be uncertain because the start of the log is missing. `assumed` means probably true: the
@@ -44,6 +37,7 @@ const NONEXISTENT_KEY_FIELDS = { createRevision: 0, modRevision: 0, version: 0, 
 /** An in-memory model of etcd's keys and leases. `PartialKeyStore` extends it for logs whose start is missing. */
 export class KeyStore {
   revision = 1;
+  readonly values = new ValueCache();
   /** The revision of the last compaction. Older revisions cannot be read. */
   #compactedRevision = -1;
   readonly #items = new Map<BinaryKey, StoredKey>();
@@ -88,7 +82,7 @@ export class KeyStore {
     const { target, operator, value, key } = condition;
     const items = this.#listItemsInRange(condition);
     if (target === 'value') {
-      const expected = this.#toStoredForm(key, value);
+      const expected = this.#toStoredForm(value, this.#needsFullValue(key));
       return items.length > 0 && items.every((item) => matchesComparison(compareBytes(item.value, expected), operator));
     }
     return (items.length === 0 ? [NONEXISTENT_KEY_FIELDS] : items).every((item) =>
@@ -105,13 +99,15 @@ export class KeyStore {
 
   put(key: BinaryKey, value: Uint8Array, lease: bigint, revision: number): StoreChange {
     const before = this.#items.get(key);
-    const after = {
-      value: value === before?.value ? value : this.#toStoredForm(key, value),
+    const needsFullValue = this.#needsFullValue(key);
+    const stored = {
+      value: !needsFullValue && value === before?.value ? value : this.#toStoredForm(value, needsFullValue),
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
       lease,
     };
+    const after = needsFullValue ? this.values.adopt(stored, value) : stored;
     this.#items.set(key, after);
     if (before === undefined) this.#sortedKeys.add(key);
     else if (before.lease !== lease) this.#keysByLease.get(before.lease)?.delete(key);
@@ -120,10 +116,8 @@ export class KeyStore {
   }
 
   /** Inserts a key from a saved database, preserving its revisions and version. */
-  restore(key: BinaryKey, item: StoredKey): void {
-    this.put(key, item.value, item.lease, item.modRevision);
-    const { value } = this.#items.get(key) ?? item;
-    this.#items.set(key, { ...item, value });
+  restore(key: BinaryKey, { value, lease, modRevision, createRevision, version }: StoredKey): void {
+    Object.assign(this.put(key, value, lease, modRevision).after ?? {}, { createRevision, version });
   }
 
   /** Undoes a change. `item` must come from this store, because its value may be a fingerprint. */
@@ -187,8 +181,8 @@ export class KeyStore {
     return keys;
   }
 
-  #toStoredForm(key: BinaryKey, value: Uint8Array): Uint8Array {
-    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#needsFullValue(key));
+  #toStoredForm(value: Uint8Array, needsFullValue: boolean): Uint8Array {
+    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, needsFullValue);
   }
 }
 

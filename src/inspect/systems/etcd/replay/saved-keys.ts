@@ -3,7 +3,7 @@ import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
-import type { SavedReplay } from '../../foreign-replay.ts';
+import type { RereadValue, SavedReplay } from '../../foreign-replay.ts';
 import { GuidedReplay, PastKeyStore } from '../history/guided-replay.ts';
 import { type EtcdDatabase, openEtcdDatabase } from '../history/records.ts';
 import { type BinaryKey, toKeyBytes } from '../request.ts';
@@ -27,8 +27,8 @@ export interface PastMoment {
  * selects the keys whose values are needed. Returns undefined if a page is damaged, if etcd keeps writing to the file,
  * or if it has compacted `moment` away.
  */
-export function readSavedKeys(needsValue: (key: string) => boolean, moment?: PastMoment) {
-  return readWhileUnchanged(() => readDatabase((key) => needsValue(decodeUtf8(toKeyBytes(key))), moment));
+export function readSavedKeys(needsValue: (key: string) => boolean, reread: RereadValue, moment?: PastMoment) {
+  return readWhileUnchanged(() => readDatabase((key) => needsValue(decodeUtf8(toKeyBytes(key))), reread, moment));
 }
 
 /** Returns undefined if etcd writes to its database during each attempt. */
@@ -43,6 +43,7 @@ export function* readWhileUnchanged<T>(read: () => ReadSteps<T>): ReadSteps<T | 
 
 function* readDatabase(
   needsValue: (key: BinaryKey) => boolean,
+  reread: RereadValue,
   moment: PastMoment | undefined,
 ): ReadSteps<SavedReplay | undefined> {
   let isDamaged = false;
@@ -60,7 +61,10 @@ function* readDatabase(
   const lastRevision = yield* database.readRecords((record) => {
     if (record.revision > revision) guide?.expect(record);
     else if (record.stored === undefined) keys.delete(record.key);
-    else keys.restore(record.key, record.stored);
+    else {
+      keys.values.origin = { bytes: record.stored.value, offset: record.valueOffset, reread };
+      keys.restore(record.key, record.stored);
+    }
   });
   if (isDamaged) return undefined;
   keys.revision = Math.min(revision, lastRevision);

@@ -1,0 +1,70 @@
+// Lets a replay run on files that are larger than memory.
+
+import { closeSync, openSync, readSync } from 'node:fs';
+import { getHeapStatistics, type HeapInfo } from 'node:v8';
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { RaftError } from '../../../lib/errors.ts';
+import { isNotFoundError } from '../../../lib/fs-errors.ts';
+import { crc32 } from '../../../logfmt/crc.ts';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
+import type { RereadValue } from '../../systems/foreign-replay.ts';
+import type { ForeignFormat } from '../../systems/log-format.ts';
+import { createUnreadableLogError } from '../read-error.ts';
+
+/** The rest of the heap is for what a command allocates between two checks, such as a map that doubles. */
+const USED_HEAP_SHARE_MAX = 0.8;
+
+/** Throws `too-large` shortly before Node.js would crash with "heap out of memory". */
+export function throwIfHeapIsFull(
+  heap: Pick<HeapInfo, 'used_heap_size' | 'heap_size_limit'> = getHeapStatistics(),
+): void {
+  const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = heap;
+  if (usedBytes < USED_HEAP_SHARE_MAX * limitBytes) return;
+  const megabytes = Math.round(limitBytes / 2 ** 20);
+  throw new RaftError('too-large', `The keys need more than the ${megabytes} MB of memory that Node.js allows.`, {
+    suggestions: [`Allow more: export NODE_OPTIONS=--max-old-space-size=${2 * megabytes}`],
+  });
+}
+
+/** Like `[...items]`. Errors: `too-large`. */
+export function collectItems<Item>(items: Iterable<Item>): Item[] {
+  return Array.from(items, (item, position) => {
+    if (position % 1024 === 0) throwIfHeapIsFull();
+    return item;
+  });
+}
+
+export function createFileRereader(path: string): RereadValue {
+  return (offset, length, crc) => requireUnchanged(path, readRange(path, offset, length), crc);
+}
+
+/** Offsets count from the start of the entry's command. The result does not keep the entry in memory. */
+export function createEntryRereader(path: string, format: ForeignFormat, { offset, foreign }: LogEntry): RereadValue {
+  const recordBytes = foreign?.recordBytes ?? 0;
+  return (start, length, crc) => {
+    const command = format.decodeEntry(readRange(path, offset, recordBytes), offset)?.command ?? EMPTY_BYTES;
+    return requireUnchanged(path, new Uint8Array(command.subarray(start, start + length)), crc);
+  };
+}
+
+function requireUnchanged(path: string, value: Uint8Array, crc: number): Uint8Array {
+  if (crc32(value) === crc) return value;
+  throw new RaftError('damaged', `${path} changed while it was being read.`, {
+    suggestions: ['If etcd is running, use a copy, or etcdctl snapshot save.'],
+  });
+}
+
+/** The read is synchronous, because a replay and a condition use values without waiting. */
+function readRange(path: string, position: number, length: number): Uint8Array {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(path, 'r');
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, readSync(descriptor, bytes, 0, length, position));
+  } catch (error) {
+    if (isNotFoundError(error)) return EMPTY_BYTES;
+    throw createUnreadableLogError(path, error);
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
