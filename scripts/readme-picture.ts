@@ -1,5 +1,5 @@
 /**
- * Plays the story of the README on a real cluster, and draws it as an animated SVG: five nodes, the leader is killed,
+ * Plays the story of the tutorial on a real cluster, and draws it as an animated SVG: five nodes, the leader is killed,
  * writes go on, its log is damaged and repaired.
  *
  *   npm run build && npx tsx scripts/readme-picture.ts
