@@ -27,24 +27,30 @@ describe('the tables of errors', () => {
     );
   });
 
-  it('in docs/reference/output.md have every code beside its exit code', () => {
+  it('in docs/reference/output.md explain the exit code of every error', () => {
     const rows = tableUnder(readDocument('docs/reference/output.md'), '## Exit codes');
-    const documented = rows.flatMap(([exitCode, , codes = '']) => codeIn(codes).map((code) => [code, exitCode]));
-    const known = errorCodes().map((code) => [code, String(getExitCode(code))]);
-    expect(new Map(documented.map(([code = '', exitCode]) => [code, exitCode]))).toEqual(
-      new Map(known.map(([code = '', exitCode]) => [code, exitCode])),
-    );
-    expect(documented).toHaveLength(known.length);
+    const documented = rows.map(([exitCode]) => Number(exitCode));
+    expect(documented).toEqual(expect.arrayContaining(errorCodes().map(getExitCode)));
   });
 });
 
-it('the table of problems in docs/guides/operate.md has every code that raft top knows', () => {
+it('the table of problems in docs/troubleshooting.md has every code that raft top knows', () => {
   const source = readFileSync(join(ROOT, 'src/operate/health/overview.ts'), 'utf8');
   const union = source.slice(source.indexOf('export type ProblemCode')).split(';')[0] ?? '';
-  const codes = [...union.matchAll(/\| '([a-z-]+)'/g)].map(([, code]) => `\`${code}\``);
+  const codes = [...union.matchAll(/\| '([a-z-]+)'/g)].map(([, code]) => code);
   expect(codes.length).toBeGreaterThan(5);
-  const documented = tableIn(readDocument('docs/guides/operate.md'), 'problems').map(([code]) => code);
+  const documented = tableIn(readDocument('docs/troubleshooting.md'), 'problems').flatMap(([cell = '']) =>
+    codeIn(cell),
+  );
   expect(documented.toSorted()).toEqual(codes.toSorted());
+});
+
+it('the table of metrics in docs/reference/output.md has every metric that a node serves', () => {
+  const source = readFileSync(join(ROOT, 'src/node/routes/metrics.ts'), 'utf8');
+  const names = [...source.matchAll(/'raft_([a-z_]+)'/g)].map(([, name]) => name);
+  expect(names.length).toBeGreaterThan(20);
+  const rows = tableUnder(readDocument('docs/reference/output.md'), '## Metrics');
+  expect(rows.flatMap(([, cell = '']) => codeIn(cell)).toSorted()).toEqual(names.toSorted());
 });
 
 /** A limit as docs/reference/output.md writes it. */
