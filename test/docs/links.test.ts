@@ -31,6 +31,16 @@ function problemOf(document: string, target: string): string | undefined {
   return `${target}: ${file} has no such heading`;
 }
 
+it.each([
+  ['docs/README.md', (page: string) => !/\/decisions\/\d/.test(page)],
+  ['docs/internals/decisions/README.md', (page: string) => page.includes('/decisions/')],
+])('the index %s links to each of its pages', (index, isListed) => {
+  const linked = linksOf(readDocument(index)).map((target) => normalize(join(index, '..', target)));
+  const pages = documents().filter((page) => page.startsWith('docs/') && page !== index && isListed(page));
+  expect(pages.length).toBeGreaterThan(10);
+  expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
+});
+
 describe('every relative link', () => {
   for (const document of documents()) {
     it(`of ${document} leads somewhere`, () => {
