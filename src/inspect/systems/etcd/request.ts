@@ -2,7 +2,7 @@
 // compared with `field` are protobuf field numbers.
 
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 
 /** A key as a Latin-1 string, one character per byte, so that string order equals byte order. */
 export type BinaryKey = string & { readonly _binaryKey: never };
@@ -77,6 +77,12 @@ export interface EtcdRequest {
 const NO_HEADER: RequestHeader = { id: 0n, user: '', authRevision: 0 };
 /** The field number of the header in etcdserverpb.InternalRaftRequest. */
 export const HEADER_FIELD = 100;
+export const COMPACTION_FIELD = 7;
+export const LEASE_GRANT_FIELD = 8;
+export const LEASE_REVOKE_FIELD = 9;
+const ALARM_FIELD = 10;
+/** The requests that switch authentication on or off, or change a user or a role. */
+const AUTH_CHANGE_FIELDS = [1000, 1011, 1100, 1101, 1103, 1104, 1105, 1200, 1201, 1203, 1204];
 
 export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   const reader = new FieldReader(bytes);
@@ -91,6 +97,21 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
     else operation = decodeOperation(field, reader.readBytes());
   }
   return reader.isValid && operation !== undefined ? { header, operation } : undefined;
+}
+
+export function changesUsers({ field }: OtherRequest): boolean {
+  return AUTH_CHANGE_FIELDS.includes(field);
+}
+
+export function changesAlarms({ field, data }: OtherRequest): boolean {
+  // Action 0 only lists the alarms.
+  return field === ALARM_FIELD && Boolean(ProtoMessage.decode(data)?.getUint64(1));
+}
+
+/** Lists an operation and, for a transaction, all that it contains, in both branches. */
+export function listSteps(operation: EtcdRequest['operation']): readonly EtcdRequest['operation'][] {
+  if (operation.type !== 'transaction') return [operation];
+  return [operation, ...[...operation.success, ...operation.failure].flatMap(listSteps)];
 }
 
 /** Returns the ID of a membership change or a v2 API request, or 0n. Members send a v2 request at startup. */

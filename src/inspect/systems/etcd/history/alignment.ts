@@ -1,9 +1,18 @@
 // Finds which entry of etcd's log made which revision of a database. Neither file says so, but both have the keys and
 // values. One such pair is enough: from there, a replay knows the exact state.
 
-import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
-import { decodeEtcdRequest, isKeyInRange, type KeyRange, type Operation, type OtherRequest } from '../request.ts';
+import {
+  changesAlarms,
+  changesUsers,
+  decodeEtcdRequest,
+  isKeyInRange,
+  type KeyRange,
+  LEASE_REVOKE_FIELD,
+  listSteps,
+  type Operation,
+  type OtherRequest,
+} from '../request.ts';
 import { type DatabaseSurvey, hashPut, type RevisionTrace } from './survey.ts';
 
 /** What an entry writes if it takes effect, in any branch. */
@@ -26,10 +35,6 @@ export interface Anchor {
 /** How many deletions are searched for in the log. Each search reads all entries. */
 const SEARCHED_DELETES_MAX = 200;
 
-/** Fields of etcdserverpb.InternalRaftRequest. Those from 1000 on concern users, and these among them only read. */
-const [LEASE_REVOKE_FIELD, ALARM_FIELD, FIRST_AUTH_FIELD] = [9, 10, 1000];
-const AUTH_READ_FIELDS = [1012, 1013, 1101, 1106, 1107, 1202];
-
 /** Consecutive entries of the log, reduced to what may have changed a key or made etcd refuse that. */
 export class LogRun {
   readonly first: bigint;
@@ -51,11 +56,8 @@ export class LogRun {
     const writes = request && listPossibleWrites(index, request);
     if (writes !== undefined) this.#writes.push(writes);
     if (request?.type !== 'other') return;
-    if (request.field >= FIRST_AUTH_FIELD && !AUTH_READ_FIELDS.includes(request.field))
-      this.#authChangeIndexes.push(index);
-    // Action 0 only lists the alarms.
-    if (request.field === ALARM_FIELD && ProtoMessage.decode(request.data)?.getUint64(1))
-      this.#alarmIndexes.push(index);
+    if (changesUsers(request)) this.#authChangeIndexes.push(index);
+    if (changesAlarms(request)) this.#alarmIndexes.push(index);
   }
 
   /** False if the run has puts before the database's last entry, but none of its entries made the last revision. */
@@ -155,9 +157,7 @@ function* pairRevisions(
 
 /** Returns undefined if the request cannot change a key. */
 function listPossibleWrites(index: bigint, request: Operation | OtherRequest): PossibleWrites | undefined {
-  const flatten = (step: typeof request): (typeof request)[] =>
-    step.type === 'transaction' ? [...step.success, ...step.failure].flatMap(flatten) : [step];
-  const steps = flatten(request);
+  const steps = listSteps(request);
   const putHashes = steps.flatMap((step) =>
     step.type === 'put' ? hashPut(step.key, step.keepsValue ? undefined : step.value) : [],
   );
