@@ -8,6 +8,7 @@ import {
   type BoltMeta,
   type BoltPage,
   decodeBoltPage,
+  type PageLayout,
   readBoltMeta,
   readBoltPage,
 } from './bbolt-pages.ts';
@@ -16,7 +17,7 @@ import {
 const TREE_DEPTH_MAX = 32;
 
 /** The size of a bucket header: the ID of the root page and a sequence number. */
-const BUCKET_HEADER_BYTES = 16;
+export const BUCKET_HEADER_BYTES = 16;
 
 /** The root of a bucket: the ID of its root page or, for an inline bucket, the decoded page. */
 export type BucketRoot = number | BoltPage;
@@ -58,7 +59,7 @@ export function* readBuckets(
  */
 export function* readBucket(
   root: BucketRoot,
-  meta: BoltMeta,
+  meta: PageLayout,
   visitor: BucketVisitor,
   seenPageIds: Set<number> = new Set(),
 ): ReadSteps<void> {

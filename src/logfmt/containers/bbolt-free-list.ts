@@ -3,9 +3,8 @@
 
 import { getUint32, getUint64 } from '../../lib/bytes.ts';
 import type { ReadSteps } from '../window.ts';
-import { type BoltMeta, PAGE_HEADER_BYTES } from './bbolt-pages.ts';
+import { type BoltMeta, FREE_LIST_FLAG, PAGE_HEADER_BYTES } from './bbolt-pages.ts';
 
-const FREE_LIST_FLAG = 0x10;
 const PAGE_ID_BYTES = 8;
 
 /** This value in the page header means that the real count is stored in place of the first id. */

@@ -7,24 +7,26 @@ import type { ReadSteps } from '../window.ts';
 
 /** A page header: id (uint64), flags (uint16), count (uint16), overflow (uint32, the number of additional pages). */
 export const PAGE_HEADER_BYTES = 16;
-const BRANCH_FLAG = 0x01;
-const LEAF_FLAG = 0x02;
+export const BRANCH_FLAG = 0x01;
+export const LEAF_FLAG = 0x02;
+export const META_FLAG = 0x04;
+export const FREE_LIST_FLAG = 0x10;
 
 /** bbolt's magic number, 0xED0CDAED. */
-const MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
-const META_BYTES = 64;
+export const MAGIC: Uint8Array = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
+export const META_BYTES = 64;
 
 /**
  * The size of an element header. In a leaf: flags, position, key length, value length. In a branch: position, key
  * length, child page ID. The position is the offset of the key from the element header.
  */
-const ELEMENT_HEADER_BYTES = 16;
+export const ELEMENT_HEADER_BYTES = 16;
 
 const PAGE_SIZE_MAX = 65_536;
-const PAGE_SIZES: readonly number[] = [1024, 2048, 4096, 8192, 16_384, 32_768, PAGE_SIZE_MAX];
+export const PAGE_SIZES: readonly number[] = [1024, 2048, 4096, 8192, 16_384, 32_768, PAGE_SIZE_MAX];
 
 /** The size limit of a page including its overflow. Raft entries are smaller. */
-const OVERFLOW_PAGE_BYTES_MAX = 64 * 1024 * 1024;
+export const OVERFLOW_PAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface BoltMeta {
   readonly pageSize: number;
@@ -38,6 +40,8 @@ export interface BoltMeta {
   /** Whether both meta pages are intact. Only then is `transactionId` certain to be the latest. */
   readonly areBothCopiesIntact: boolean;
 }
+
+export type PageLayout = Pick<BoltMeta, 'pageSize' | 'pageCount'>;
 
 /** A key-value pair in a leaf page. */
 export interface BoltItem {
@@ -100,7 +104,7 @@ export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   return first;
 }
 
-export function* readBoltPage(pageId: number, { pageSize }: BoltMeta): ReadSteps<BoltPage> {
+export function* readBoltPage(pageId: number, { pageSize }: PageLayout): ReadSteps<BoltPage> {
   const position = pageId * pageSize;
   let bytes = yield { position, length: pageSize };
   if (bytes.length < pageSize) return TRUNCATED_PAGE;
@@ -166,7 +170,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
 }
 
 /** Computes the 64-bit FNV-1a hash, which bbolt uses as the checksum of a meta page. */
-function computeFnv1a(bytes: Uint8Array): bigint {
+export function computeFnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash;
