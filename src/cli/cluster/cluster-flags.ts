@@ -38,7 +38,8 @@ const ONLINE_COMMANDS =
  * Regex alternatives for the commands that work on a cluster directory and accept only `--dir`. The lookahead skips
  * `log` and `node rejoin` commands whose argument is a path or a placeholder such as `FILE`, which need no flag.
  */
-const DIRECTORY_COMMANDS = "chaos|cluster|recover|(?:log (?!undelete)\\w+|node rejoin) (?!-|[A-Z]{2,}\\b|'?[^' ]*/)";
+const DIRECTORY_COMMANDS =
+  "chaos|cluster|recover|(?:log (?!salvage|undelete)\\w+|node rejoin) (?!-|[A-Z]{2,}\\b|'?[^' ]*/)";
 
 /**
  * Matches a `raft` command in a text. The command starts a line or follows a colon, a pipe or `&&`, and extends to a

@@ -78,7 +78,7 @@ async function linkWithoutReplacing(temporaryPath: string, path: string): Promis
   }
 }
 
-function createExistsError(path: string): Error {
+export function createExistsError(path: string): Error {
   return Object.assign(new Error(`EEXIST: file already exists, open '${path}'`), { code: 'EEXIST' });
 }
 

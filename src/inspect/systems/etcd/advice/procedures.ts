@@ -154,7 +154,15 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
   return [...advice, 'If there is none, restore this one. Some values may be wrong or missing:', ...command];
 }
 
-function formatFileRestore(source: string, { isKubernetes, members }: EtcdDatabaseReport): readonly string[] {
+/** Returns the command that restores the output of `raft log salvage`, whose last revision may have been passed. */
+export function formatSalvagedRestore(path: string, members: readonly ForeignMember[]): readonly string[] {
+  return formatFileRestore(`${quoteShellArg(path)}${BUMP_REVISION_FLAGS}`, { isKubernetes: false, members });
+}
+
+function formatFileRestore(
+  source: string,
+  { isKubernetes, members }: Pick<EtcdDatabaseReport, 'isKubernetes' | 'members'>,
+): readonly string[] {
   const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
   if (members.length === 0) return [command];
   const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`];

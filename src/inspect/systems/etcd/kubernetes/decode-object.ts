@@ -29,6 +29,8 @@ export interface StoredObject {
   readonly object: JsonObject;
   /** What `object` lacks, because the table has no such field or it is malformed. A path ends in `#NUMBER`. */
   readonly unknownFields: readonly { readonly path: string; readonly value: WireValue }[];
+  /** Whether a nested message is so damaged that Kubernetes cannot decode or serve it. */
+  readonly isMalformed?: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ export function decodeStoredObject(value: Uint8Array, isWanted = (_name: string)
   const { apiVersion, kind } = envelope;
   const decoder = new StructDecoder(isWanted);
   const object = { apiVersion, kind, ...decoder.decodeStruct(message, `${apiVersion}.${kind}`, '') };
-  return { object, unknownFields: decoder.unknownFields };
+  return { object, unknownFields: decoder.unknownFields, ...(decoder.isMalformed && { isMalformed: true }) };
 }
 
 /** Returns the type and the encoded fields of a protobuf-encoded object, or else undefined. It runs for every entry. */
@@ -63,6 +65,7 @@ export function decodeEnvelope(value: Uint8Array): { apiVersion: string; kind: s
 /** Follows the rules of Go's encoding/json. No struct in the table contains itself, so the recursion is bounded. */
 class StructDecoder {
   readonly unknownFields: StoredObject['unknownFields'][number][] = [];
+  isMalformed = false;
   readonly #isWanted: (name: string) => boolean;
 
   constructor(isWanted: (name: string) => boolean) {
@@ -114,6 +117,7 @@ class StructDecoder {
     if (type === 'string') return decodeUtf8(value);
     if (type === 'bytes') return Buffer.from(value).toString('base64');
     const message = ProtoMessage.decode(value);
+    this.isMalformed ||= message === undefined || (type === 'json' && isDamagedJson(message.getBytes(1)));
     if (message === undefined) return undefined;
     return type.includes('.') ? this.decodeStruct(message, type, prefix) : BUILT_IN_DECODERS[type]?.(message);
   }
@@ -128,6 +132,15 @@ const BUILT_IN_DECODERS: Readonly<Record<string, (message: ProtoMessage) => unkn
   json: (raw) => (raw.getBytes(1).length === 0 ? null : parseShallowJson(raw.getString(1))),
   strings: (list) => list.getStrings(1),
 };
+
+/** Whether the bytes begin like a JSON object, but are not one. */
+export function isDamagedJson(bytes: Uint8Array): boolean {
+  try {
+    return bytes[0] === OPEN_BRACE && !JSON.parse(decodeUtf8(bytes));
+  } catch {
+    return true;
+  }
+}
 
 function toInteger(varint: bigint): number | bigint {
   return narrowInteger(BigInt.asIntN(64, varint));

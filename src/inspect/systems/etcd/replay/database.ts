@@ -168,6 +168,11 @@ function* wasModifiedDuringRead({ boltMeta }: DatabaseContents): ReadSteps<boole
   return (yield* readBoltMeta())?.transactionId !== boltMeta?.transactionId;
 }
 
+/** Whether the file is a backup that has not changed since it was saved. */
+export function* hasBackupHash(fileBytes: number): ReadSteps<boolean> {
+  return fileBytes % SECTOR_BYTES === SHA256_BYTES && (yield* hasValidHash(fileBytes - SHA256_BYTES));
+}
+
 function* hasValidHash(databaseBytes: number): ReadSteps<boolean> {
   const hash = yield* readSha256(databaseBytes);
   return areBytesEqual(hash, yield { position: databaseBytes, length: SHA256_BYTES });

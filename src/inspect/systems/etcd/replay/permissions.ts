@@ -21,12 +21,19 @@ interface Permission extends KeyRange {
   readonly access: readonly Access[];
 }
 
+interface AuthContents {
+  readonly isEnabled: boolean;
+  readonly revision: number;
+  readonly rolesByUser: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly permissionsByRole: ReadonlyMap<string, readonly Permission[]>;
+}
+
 type RequiredAccess = readonly [Access, KeyRange];
 
 type LeaseLookup = Pick<KeyStore, 'listLeaseKeys'>;
 
 /** The access that each value of authpb.Permission_Type grants. */
-const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['write'], ['read', 'write']];
+export const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['write'], ['read', 'write']];
 
 /**
  * A model of etcd's users and roles (server/auth/store.go), sufficient to decide which requests are refused. Each
@@ -44,6 +51,15 @@ export class AuthStore {
     if (request === undefined || !this.#isAdministrator(header)) return;
     if (field === 1000) this.#isAuthEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
     else if (this.#applyAuthChange(field, request)) this.#authRevision++;
+  }
+
+  get contents(): AuthContents {
+    return {
+      isEnabled: this.#isAuthEnabled,
+      revision: this.#authRevision,
+      rolesByUser: this.#rolesByUser,
+      permissionsByRole: this.#permissionsByRole,
+    };
   }
 
   /** Restores a setting from the `auth` bucket of etcd's database. */

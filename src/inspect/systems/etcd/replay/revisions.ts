@@ -51,7 +51,7 @@ export function isTombstone(recordKey: Uint8Array): boolean {
 }
 
 /** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if any field is malformed. */
-function decodeKeyVersion(value: Uint8Array): number | undefined {
+export function decodeKeyVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {

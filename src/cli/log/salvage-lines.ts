@@ -1,0 +1,117 @@
+// Formats the result of `raft log salvage`, for people and as JSON.
+
+import type { DoubtfulKey, SalvageReport } from '../../inspect/salvage/salvage.ts';
+import { formatSalvagedRestore } from '../../inspect/systems/etcd/advice/procedures.ts';
+import { REPLACED_LEASE_TTL_SECONDS } from '../../inspect/systems/etcd/salvage/backup.ts';
+import { formatCount } from '../../lib/text/format.ts';
+import { pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+
+/** A key with several doubts is counted under the first. */
+const DOUBT_TEXTS = {
+  unreadable: ['is left out because its value is damaged', 'are left out because their values are damaged'],
+  deleted: ['may have been deleted', 'may have been deleted'],
+  outdated: ['may be outdated', 'may be outdated'],
+  unconfirmed: ['has a value that is not confirmed', 'have values that are not confirmed'],
+} as const;
+
+type DoubtName = keyof typeof DOUBT_TEXTS;
+
+const DOUBT_NAMES = Object.keys(DOUBT_TEXTS) as DoubtName[];
+
+export interface SalvageNames {
+  readonly output: string;
+  readonly report: string;
+  /** The arguments that name the inputs, quoted for a shell. */
+  readonly inputs: string;
+}
+
+/** Lists the lines of the report file: the summary, the lost ranges, and the doubtful keys. */
+export function* listReportLines(report: SalvageReport, names: SalvageNames): Generator<object> {
+  const { revision, certainCount, exposedCount, lostRanges, doubtfulKeys } = report;
+  yield {
+    type: 'salvage',
+    output: names.output,
+    report: names.report,
+    revision,
+    complete: isComplete(report),
+    keys: { certain: certainCount, exposed: exposedCount, ...countDoubts(doubtfulKeys) },
+    authentication: report.authentication,
+    warnings: listWarnings(report),
+    restore: formatSalvagedRestore(names.output, report.members)
+      .map((line) => line.trim())
+      .join('\n'),
+  };
+  for (const range of lostRanges) yield { type: 'lost-revisions', ...range };
+  for (const key of doubtfulKeys) yield { type: 'key', ...key };
+}
+
+export function renderSalvage(report: SalvageReport, names: SalvageNames): string {
+  const { revision, certainCount, exposedCount, doubtfulKeys, members } = report;
+  const counts = countDoubts(doubtfulKeys);
+  const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
+    (name) => `${formatCount(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
+  );
+  const sentences = [
+    `${countKeys(certainCount)} ${pluralizeNoun(certainCount, 'is', 'are')} certain.`,
+    exposedCount > 0 &&
+      `${formatCount(exposedCount)} more ${pluralizeNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
+    doubts.length > 0 && `${doubts.join(', ')}: see ${names.report}.`,
+    isComplete(report) && `The backup is complete up to revision ${formatCount(revision)}.`,
+  ];
+  const mayBeDeleted = doubtfulKeys.filter(
+    ({ doubts: each }) => each.includes('deleted') && !each.includes('unreadable'),
+  );
+  const dropAdvice = mayBeDeleted.some(({ kept }) => kept)
+    ? [
+        'The backup has the keys that may have been deleted. To leave them out:',
+        `  raft log salvage ${names.inputs} --doubtful drop --output ${quoteShellArg(names.output.replace(/(\.db)?$/, '-strict$1'))}`,
+      ]
+    : ['The keys that may have been deleted are left out.'];
+  return [
+    sentences.filter(Boolean).join(' '),
+    ...listWarnings(report),
+    ...(mayBeDeleted.length === 0 ? [] : dropAdvice),
+    `To restore ${names.output} into a new data directory:`,
+    ...formatSalvagedRestore(names.output, members),
+  ].join('\n');
+}
+
+function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
+  const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
+  const problemCount = doubtfulKeys.length + lostRanges.length + report.usersWithoutPassword.length;
+  return hasAllUsers && problemCount + report.replacedLeaseCount + report.contradictedLogs.length === 0;
+}
+
+function countKeys(count: number): string {
+  return `${formatCount(count)} ${pluralizeNoun(count, 'key')}`;
+}
+
+function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
+  const counts = { unreadable: 0, deleted: 0, outdated: 0, unconfirmed: 0 };
+  for (const { doubts } of keys) counts[DOUBT_NAMES.find((name) => doubts.includes(name)) ?? 'unconfirmed']++;
+  return counts;
+}
+
+function listWarnings(report: SalvageReport): readonly string[] {
+  const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
+  const { replacedLeaseCount, uncommittedCount, contradictedLogs } = report;
+  const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => formatCount(each ?? 0));
+  const places = lostRanges.length > 1 ? `, in ${formatCount(lostRanges.length)} places` : '';
+  const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
+  return [
+    lostRanges.length > 0 &&
+      `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys may be missing whose names are not known.`,
+    `Writes after revision ${formatCount(revision)} may be missing: lost last writes leave no trace.`,
+    uncommittedCount > 0 &&
+      `The log ends with ${formatCount(uncommittedCount)} ${pluralizeNoun(uncommittedCount, 'entry', 'entries')} that the cluster may not have committed. They are left out.`,
+    ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
+    authentication === 'lost' &&
+      'Users and roles are lost, so the restored cluster is open: anyone who reaches it can read and write all keys.',
+    authenticationRevision !== undefined &&
+      `Changes of users and roles after revision ${formatCount(authenticationRevision)} may be missing.${isOpen}`,
+    usersWithoutPassword.length > 0 && `These users have lost their passwords: ${usersWithoutPassword.join(', ')}.`,
+    replacedLeaseCount > 0 &&
+      `The TTL of ${formatCount(replacedLeaseCount)} ${pluralizeNoun(replacedLeaseCount, 'lease')} is lost, and is now ${REPLACED_LEASE_TTL_SECONDS} s.`,
+  ].filter((line) => line !== false);
+}

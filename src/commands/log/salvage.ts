@@ -1,0 +1,99 @@
+import { existsSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import * as Flags from '@oclif/core/flags';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { formatMibPerSecond, ProgressBar } from '../../cli/io/progress-bar.ts';
+import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { getReadablePath } from '../../cli/log/find-log.ts';
+import { findRemains } from '../../inspect/salvage/find-remains.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { createWriteError } from '../../lib/fs-errors.ts';
+import { createExistsError, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
+import { formatJsonLine } from '../../lib/text/json-line.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+
+export class LogSalvage extends BaseCommand {
+  static override summary = 'Make a backup from the damaged files of a broken etcd.';
+
+  static override description =
+    prose`Reads whatever is left of the database, the log and backups, and writes a file that etcdutl snapshot restore
+accepts. Several members fill each other's holes. Each key is certain, or the report says why it is not. The report is
+OUTPUT.report.ndjson, and --json prints the same. The command never writes to its input. If a healthy member is left,
+use that instead: raft log verify says how.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --output rescued.db',
+    '<%= config.bin %> <%= command.id %> etcd1 etcd2 etcd3 --backup old.db --output rescued.db',
+  ];
+
+  static override strict = false;
+
+  static override args = {
+    data: requiredArgument(
+      'The data directory of an etcd member, or a damaged database or backup. Name all that you have.',
+    ),
+  };
+
+  static override flags = {
+    output: Flags.string({
+      char: 'o',
+      description: 'Write the backup to this new file (mode 0600).',
+      helpValue: 'FILE',
+      required: true,
+    }),
+    doubtful: Flags.string({
+      description: 'What to do with keys that may have been deleted.',
+      options: ['keep', 'drop'],
+      default: 'keep',
+    }),
+    ...backupFlag,
+  };
+
+  async run(): Promise<void> {
+    const { argv, flags } = await this.parse(LogSalvage);
+    const { output, backup: backups = [] } = flags;
+    const paths = argv.map(String);
+    const quotedInputs = [...paths.map(quoteShellArg), ...backups.map((name) => `--backup ${quoteShellArg(name)}`)];
+    const names = { output, report: `${output}.report.ndjson`, inputs: quotedInputs.join(' ') };
+    const inputs = [];
+    for (const name of new Set([...paths, ...backups]))
+      inputs.push(await findRemains(await getReadablePath(name), name));
+    await throwIfUnwritable([output, names.report], paths);
+    const { salvage } = await import('../../inspect/salvage/salvage.ts');
+    const { listReportLines, renderSalvage } = await import('../../cli/log/salvage-lines.ts');
+    let bar: ProgressBar | undefined;
+    const beginPhase = (label: string) => {
+      bar = new ProgressBar(label, formatMibPerSecond);
+      return bar.update;
+    };
+    const report = await salvage(inputs, { output, dropsDoubtful: flags.doubtful === 'drop', beginPhase }).finally(() =>
+      bar?.clear(),
+    );
+    const lines = [...listReportLines(report, names)];
+    await writeFileAtomic(names.report, [lines.map(formatJsonLine).join('')], { mode: 0o600 }).catch(
+      (cause: unknown) => {
+        throw createWriteError(names.report, cause);
+      },
+    );
+    if (this.jsonEnabled()) for (const line of lines) await this.writeResult(line, () => '');
+    else this.print(renderSalvage(report, names));
+  }
+}
+
+/** Checks the outputs first, because reading a large database takes minutes. */
+async function throwIfUnwritable(outputs: readonly [string, string], inputs: readonly string[]): Promise<void> {
+  const [output] = outputs;
+  if (output === '-') throw createUsageError('--output needs the name of a file.');
+  const taken = outputs.find((path) => existsSync(path));
+  if (taken !== undefined) throw createWriteError(taken, createExistsError(taken));
+  const directory = await realpath(dirname(output)).catch((cause: unknown) =>
+    Promise.reject(createWriteError(output, cause)),
+  );
+  for (const input of inputs.filter((path) => existsSync(path)))
+    if (join(directory, '/').startsWith(join(await realpath(input), '/')))
+      throw createUsageError(`${output} would be inside ${input}, which must stay as it is.`, [
+        'Write it elsewhere, if possible to another disk.',
+      ]);
+}

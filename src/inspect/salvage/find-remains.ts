@@ -1,0 +1,45 @@
+// Finds the files of etcd in what the user names. It does not go by their first bytes, which may be lost.
+
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { listDirectory } from '../source/foreign/server-files.ts';
+import type { LogLocation } from '../source/locate.ts';
+import { locateAnyLog } from '../source/locate-any.ts';
+import { createUnreadableLogError } from '../source/read-error.ts';
+import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
+
+const SNAP_DIRECTORIES = ['member/snap', 'snap', '.'];
+
+/** Matches the database, one that the leader has sent, and the copy that a defragmentation was writing. */
+const DATABASE_NAME_PATTERN = /^(db|[0-9a-f]{16}\.snap\.db|db\.tmp\.\d+)$/;
+
+/** What is left of one member, or a single file. */
+export interface Remains {
+  /** The member's own database comes first. */
+  readonly databases: readonly SourceFile[];
+  readonly log: LogLocation | undefined;
+}
+
+/** `name` is what messages call `path`. Errors: `no-such-file`, `unsupported`, `not-permitted`. */
+export async function findRemains(path: string, name: string): Promise<Remains> {
+  const stats = await stat(path).catch((error: unknown) => Promise.reject(createUnreadableLogError(name, error)));
+  const found = await locateAnyLog(path).catch((error: unknown) =>
+    toRaftError(error).code === 'not-permitted' ? Promise.reject(error) : undefined,
+  );
+  const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
+  if (!stats.isDirectory()) return { databases: log ? [] : [{ path, name, isLog: false }], log };
+  const databases: SourceFile[] = [];
+  for (const directory of SNAP_DIRECTORIES.map((each) => join(path, each))) {
+    const names = (await listDirectory(directory)).filter((each) => DATABASE_NAME_PATTERN.test(each));
+    for (const each of names.sort((a, b) => a.length - b.length))
+      databases.push({ path: join(directory, each), name: join(directory, each), isLog: false });
+  }
+  if (log !== undefined || databases.length > 0) return { databases, log };
+  if (found === undefined)
+    throw new RaftError('no-such-file', `${name} has neither member/snap/db nor member/wal of etcd.`);
+  throw new RaftError('unsupported', `${name} is not data of etcd. Only that can be salvaged.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}   # says what to do about damage`],
+  });
+}

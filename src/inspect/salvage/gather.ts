@@ -1,0 +1,227 @@
+// Joins the databases, backups and logs of a broken etcd into one verdict about each key.
+
+import { decodeUtf8 } from '../../lib/bytes.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { maxBigInt } from '../../lib/math.ts';
+import { LogFile } from '../source/log-file.ts';
+import type { OnProgress } from '../source/progress.ts';
+import { parseMemberAttributes } from '../systems/etcd/describe-entry.ts';
+import {
+  type Evidence,
+  isSound,
+  judgeKeys,
+  listCopiesAt,
+  mergeCopies,
+  type SourceFile,
+  type Verdicts,
+} from '../systems/etcd/salvage/evidence.ts';
+import { ExactReplay, listCertainRecords, listStarts } from '../systems/etcd/salvage/exact-replay.ts';
+import type { Pairing } from '../systems/etcd/salvage/log-survey.ts';
+import { type ScannedDatabase, scanDatabase } from '../systems/etcd/salvage/scan-database.ts';
+import {
+  EMPTY_SETTINGS,
+  findLastSettings,
+  type LastSettings,
+  type SavedSettings,
+} from '../systems/etcd/salvage/settings.ts';
+import { UnplacedWrites } from '../systems/etcd/salvage/unplaced-writes.ts';
+import type { ForeignMember } from '../systems/foreign-entry.ts';
+import type { Remains } from './find-remains.ts';
+import { type LogPart, type SurveyedLog, surveyLog, visitPart } from './read-logs.ts';
+import { createChangedFileError, type ValueReader } from './value-reader.ts';
+
+export interface Findings extends Verdicts, LastSettings {
+  /** The first revision that no key has. Values from the log whose revisions are unknown have those before it. */
+  readonly nextRevision: number;
+  readonly saved: readonly SavedSettings[];
+  readonly members: readonly ForeignMember[];
+  readonly isKubernetes: boolean;
+  /** The logs that are ignored, because the databases contradict them. */
+  readonly contradictedLogs: readonly string[];
+  readonly uncommittedCount: number;
+}
+
+interface Tools {
+  readonly values: ValueReader;
+  readonly onProgress: OnProgress;
+}
+
+/** Errors: `usage` for files of different clusters, `damaged` if nothing is left or a file changes. */
+export async function gatherFindings(inputs: readonly Remains[], tools: Tools): Promise<Findings> {
+  const files: ScannedDatabase[] = [];
+  const logs: SurveyedLog[] = [];
+  for (const { databases, log } of inputs) {
+    const ownRoots = files.length;
+    for (const database of databases) files.push(await scanFile(database, tools.onProgress));
+    const roots = files[ownRoots]?.roots ?? [];
+    const applied = { index: roots[0]?.index ?? 0n, members: listMembers(roots) };
+    if (log !== undefined) logs.push(await surveyLog(log, applied, tools.onProgress));
+  }
+  throwIfDifferentClusters(files, logs);
+  const allParts = logs.flatMap(({ parts }) => parts).sort((a, b) => Number(a.survey.first - b.survey.first));
+  const roots = files
+    .flatMap((file) => file.roots)
+    .sort((a, b) => b.scheduledCompaction - a.scheduledCompaction || Number(b.index - a.index));
+  const { evidence, replayed, parts } = await replayLogs(allParts, files, roots, tools);
+  const verdicts = judgeKeys(evidence, Math.max(1, ...evidence.map(({ lastRevision }) => lastRevision)));
+  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed, roots }, tools);
+  if (verdicts.keys.size === 0)
+    throw new RaftError('damaged', 'No key of etcd is left in these files.', {
+      suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
+    });
+  const saved = [...roots, ...(parts.some(({ isFromBirth }) => isFromBirth) ? [EMPTY_SETTINGS] : [])];
+  return {
+    ...verdicts,
+    ...findLastSettings(
+      saved,
+      parts.map(({ survey }) => survey),
+    ),
+    nextRevision,
+    saved,
+    members: logs.find(({ members }) => members.length > 0)?.members ?? listMembers(roots),
+    isKubernetes: files.some(({ isKubernetes }) => isKubernetes),
+    contradictedLogs: [
+      ...new Set(allParts.filter((part) => !parts.includes(part)).map(({ location }) => location.path)),
+    ],
+    uncommittedCount: Math.max(0, ...logs.map(({ uncommittedCount }) => uncommittedCount)),
+  };
+}
+
+async function scanFile(source: SourceFile, onProgress: OnProgress): Promise<ScannedDatabase> {
+  await using file = await LogFile.open(source.path);
+  const before = await file.readSizeAndMtime();
+  const steps = scanDatabase(source, before.bytes);
+  let [step, doneBytes] = [steps.next(), 0];
+  while (step.done !== true) {
+    doneBytes = Math.max(doneBytes, step.value.position);
+    onProgress(doneBytes, before.bytes);
+    step = steps.next(await file.read(step.value.position, step.value.length));
+  }
+  if (await file.hasChangedSince(before)) throw createChangedFileError(source.name);
+  return step.value;
+}
+
+function listMembers(roots: readonly SavedSettings[]): readonly ForeignMember[] {
+  const items = roots.find(({ buckets }) => buckets.has('members'))?.buckets.get('members') ?? [];
+  return items.map(({ key, value }) => ({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) }));
+}
+
+/** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
+function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: readonly SurveyedLog[]): void {
+  const refuse = (one: string | undefined, other: string | undefined) =>
+    createUsageError(`${one} and ${other} are from different clusters, or from both sides of a restore.`, [
+      'Salvage each of them alone.',
+    ]);
+  const [log, ...otherLogs] = logs.filter(({ clusterId, parts }) => clusterId !== undefined && parts.length > 0);
+  const stranger = otherLogs.find(({ clusterId }) => clusterId !== log?.clusterId);
+  if (stranger !== undefined) throw refuse(log?.parts[0]?.location.path, stranger.parts[0]?.location.path);
+  for (const [i, one] of files.entries())
+    for (const other of files.slice(0, i)) if (!isSameCluster(one, other)) throw refuse(other.file.name, one.file.name);
+}
+
+/** A flipped bit spoils one record, so only several differences in a row show another history. */
+const DIFFERENCES_IN_A_ROW_MAX = 2;
+
+function isSameCluster(one: ScannedDatabase, other: ScannedDatabase): boolean {
+  let [hasMatch, differences] = [false, 0];
+  for (const [i, copy] of one.copies.entries()) {
+    const twins = isSound(copy) ? listCopiesAt(other.copies, copy.position).filter(isSound) : [];
+    if (twins.length === 0 || one.copies[i - 1]?.position === copy.position) continue;
+    const matches = twins.some(({ key, valueCrc }) => key === copy.key && valueCrc === copy.valueCrc);
+    hasMatch ||= matches;
+    differences = matches ? 0 : differences + 1;
+    if (differences > DIFFERENCES_IN_A_ROW_MAX) return false;
+  }
+  const [ids, otherIds] = [one, other].map(({ roots }) => listMembers(roots).map(({ id }) => id));
+  return (
+    hasMatch || (differences === 0 && (!ids?.length || !otherIds?.length || ids.some((id) => otherIds.includes(id))))
+  );
+}
+
+/** The entries after `from`, up to `to`, have been replayed exactly. */
+interface Replayed {
+  readonly from: Pairing;
+  readonly to: Pairing;
+}
+
+/** Replays each part from its oldest certain state. Returns only the parts that the databases do not contradict. */
+async function replayLogs(
+  allParts: readonly LogPart[],
+  files: readonly ScannedDatabase[],
+  roots: readonly SavedSettings[],
+  { values, onProgress }: Tools,
+) {
+  const evidence: Evidence[] = [...files];
+  const replayed: Replayed[] = [];
+  const contradicted = new Set<LogPart['location']>();
+  const survivors = allParts.length === 0 ? [] : mergeCopies(files);
+  for (const part of allParts) {
+    const { survey, isFromBirth, location } = part;
+    if (replayed.some(({ from, to }) => from.index < survey.first && survey.last <= to.index)) continue;
+    const starts = isFromBirth
+      ? [{ index: 0n, revision: 1 }]
+      : [
+          ...replayed.map(({ to }) => to).filter(({ index }) => survey.continuesFrom(index)),
+          ...listStarts(survey, survey.pairWith(survivors), files),
+        ];
+    for (const from of starts) {
+      const records = listCertainRecords(judgeKeys(evidence, from.revision), survey);
+      const settings = isFromBirth ? [EMPTY_SETTINGS] : roots;
+      const replay =
+        records && ExactReplay.create(survey, { ...from, records, settings, readValue: values.readValue }, survivors);
+      if (replay === undefined) continue;
+      await visitPart(part, from.index, onProgress, (entry, file) => replay.apply(entry, file));
+      const result = replay.finish();
+      if (result === undefined) {
+        contradicted.add(location);
+        continue;
+      }
+      contradicted.delete(location);
+      evidence.push(result);
+      replayed.push({ from, to: { index: survey.last, revision: result.lastRevision } });
+      break;
+    }
+  }
+  return { evidence, replayed, parts: allParts.filter(({ location }) => !contradicted.has(location)) };
+}
+
+/** Changes `verdicts` by the entries that no exact replay has covered. Returns the next unused revision. */
+async function addUnplacedWrites(
+  verdicts: Verdicts,
+  parts: readonly LogPart[],
+  known: {
+    readonly evidence: readonly Evidence[];
+    readonly replayed: readonly Replayed[];
+    readonly roots: readonly SavedSettings[];
+  },
+  { onProgress }: Tools,
+): Promise<number> {
+  const { evidence, replayed, roots } = known;
+  const lastIndex = [...parts.map(({ survey }) => survey.last), roots[0]?.index ?? 0n].reduce(maxBigInt);
+  let nextRevision = verdicts.revision + 1;
+  let doneThrough = 0n;
+  for (const part of parts) {
+    const { survey } = part;
+    confirmValues(verdicts, part);
+    const replay = replayed.find(({ from, to }) => from.index <= survey.last && survey.last <= to.index);
+    if (survey.last <= doneThrough || replay !== undefined) continue;
+    doneThrough = survey.last;
+    const writes = new UnplacedWrites(verdicts, survey.pairWith(mergeCopies(evidence)), survey.last >= lastIndex);
+    await visitPart(part, 0n, onProgress, (entry, file) => writes.add(entry, file));
+    nextRevision = writes.finish(nextRevision);
+  }
+  return nextRevision;
+}
+
+/** The log has checksums, so a value that it puts under the same key is intact. */
+function confirmValues({ keys }: Verdicts, { survey }: LogPart): void {
+  for (const [key, verdict] of keys) {
+    const { record, doubts } = verdict;
+    if (record.quality === 'checksummed' || survey.findPut(record) === undefined) continue;
+    keys.set(key, {
+      ...verdict,
+      record: { ...record, quality: 'checksummed' },
+      doubts: doubts.filter((doubt) => doubt !== 'unconfirmed'),
+    });
+  }
+}

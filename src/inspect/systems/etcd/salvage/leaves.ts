@@ -1,0 +1,137 @@
+// Collects the records in the leaves of a damaged database, and tells intact ones from those that were overwritten.
+
+import { EMPTY_BYTES, startsWith } from '../../../../lib/bytes.ts';
+import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
+import type { FoundPage } from '../../../../logfmt/containers/bbolt-scan.ts';
+import { crc32 } from '../../../../logfmt/crc.ts';
+import { decodeRecord } from '../history/records.ts';
+import { isDamagedObject } from '../kubernetes/check-object.ts';
+import { PROTOBUF_PREFIX } from '../kubernetes/decode-object.ts';
+import { decodeKeyVersion } from '../replay/revisions.ts';
+import { type BinaryKey, EMPTY_KEY } from '../request.ts';
+import type { RecordCopy, SourceFile, Stretch } from './evidence.ts';
+import { decodePosition, getRevision, isAdjacent, type Position } from './positions.ts';
+
+const SECTOR_BYTES = 512;
+
+/** So many zeros after a value show that more than the value has been zeroed. */
+const FOLLOWING_ZEROS_MIN = 16;
+
+export interface KeyLeaf {
+  /** The positions of the first and the last record; undefined if that record is damaged, or there is none. */
+  readonly first: Position | undefined;
+  readonly last: Position | undefined;
+  readonly stretches: readonly Stretch[];
+  readonly isEmpty: boolean;
+}
+
+export class LeafCollector {
+  readonly copies: RecordCopy[] = [];
+  readonly stretches: Stretch[] = [];
+  /** The last revision that is missing between two records of a leaf. Only a compaction leaves such a gap. */
+  compactedThrough = 0;
+  /** Other programs use keys below `/registry/` too, and their values are no objects. */
+  isKubernetes = false;
+  readonly #file: SourceFile;
+  readonly #hasValidHash: boolean;
+  /** One string for all records of a key. */
+  readonly #keys = new Map<BinaryKey, BinaryKey>();
+
+  constructor(file: SourceFile, hasValidHash: boolean) {
+    this.#file = file;
+    this.#hasValidHash = hasValidHash;
+  }
+
+  /** `pageOffset` is where `page.bytes` begin in the file. Returns undefined for a leaf of another bucket. */
+  addLeaf(items: readonly BoltItem[], page: PageBytes, pageOffset: number): KeyLeaf | undefined {
+    const stretches: Stretch[] = [];
+    let first: Position | undefined;
+    let last: Position | undefined;
+    for (const [i, item] of items.entries()) {
+      const position = decodePosition(item.key);
+      const record = position === undefined ? undefined : decodeValidRecord(item);
+      if (position === undefined || record === undefined || position < (stretches.at(-1)?.end ?? 0n)) {
+        last = undefined;
+        continue;
+      }
+      if (last !== undefined && !isAdjacent(last, position))
+        this.compactedThrough = Math.max(this.compactedThrough, getRevision(position - 1n));
+      if (last === undefined) stretches.push({ start: position, end: position, uniqueThrough: 0, liveThrough: 0 });
+      const stretch = stretches.at(-1) as Stretch;
+      stretch.end = position + 1n;
+      last = position;
+      if (i === 0) first = position;
+      if (record.key === EMPTY_KEY) continue;
+      const { value = EMPTY_BYTES, createRevision = 0, version = 0, lease = 0n } = record.stored ?? {};
+      const end = item.valueOffset + item.value.length - pageOffset;
+      this.copies.push({
+        position,
+        key: this.#intern(record.key),
+        isDelete: record.stored === undefined,
+        createRevision,
+        version,
+        lease,
+        valueCrc: crc32(value) | 0,
+        quality: this.#rateValue(record.key, value, page, { end, isLast: i === items.length - 1 }),
+        file: this.#file,
+        offset: value.length === 0 ? 0 : item.valueOffset + value.byteOffset - item.value.byteOffset,
+        bytes: value.length,
+        stretch,
+      });
+    }
+    this.stretches.push(...stretches);
+    const isEmpty = items.length === 0;
+    return stretches.length > 0 || isEmpty ? { first, last, stretches: [...stretches], isEmpty } : undefined;
+  }
+
+  #intern(key: BinaryKey): BinaryKey {
+    if (!this.#keys.has(key)) this.#keys.set(key, key);
+    return this.#keys.get(key) ?? key;
+  }
+
+  #rateValue(key: BinaryKey, value: Uint8Array, page: PageBytes, place: RecordPlace): RecordCopy['quality'] {
+    this.isKubernetes ||= startsWith(value, PROTOBUF_PREFIX);
+    if (place.end > page.intactBytes) return 'unreadable';
+    if (this.#hasValidHash) return 'checksummed';
+    if (value.length === 0 || !mayBeZeroed(value, page.bytes, place)) return 'plain';
+    const isDamaged = this.isKubernetes ? isDamagedObject(key, value) : undefined;
+    // Each object of Kubernetes in protobuf ends with a zero, so only more than one is a sign of damage.
+    if (isDamaged === false && value.at(-2) !== 0 && !hasZeroedSector(value.subarray(0, -1), page.bytes))
+      return 'plain';
+    return isDamaged ? 'unreadable' : 'suspect';
+  }
+}
+
+type PageBytes = Pick<FoundPage, 'bytes' | 'intactBytes'>;
+
+/** Where a record ends in its page. */
+interface RecordPlace {
+  readonly end: number;
+  readonly isLast: boolean;
+}
+
+function decodeValidRecord({ key, value }: BoltItem) {
+  if (decodeKeyVersion(value) === undefined) return undefined;
+  const record = decodeRecord(key, value, 0);
+  const { stored, revision } = record;
+  // `etcdutl snapshot restore --bump-revision` adds a record without a key.
+  if (record.key === EMPTY_KEY) return value.length === 0 && stored !== undefined ? record : undefined;
+  if (stored === undefined) return record;
+  const hasValidNumbers = stored.modRevision === revision && stored.createRevision <= revision && stored.version > 0;
+  return hasValidNumbers ? record : undefined;
+}
+
+/** Values have no checksum. But a disk that loses data returns zeros, and rarely stops at the end of a value. */
+function mayBeZeroed(value: Uint8Array, page: Uint8Array, { end, isLast }: RecordPlace): boolean {
+  // The rest of a page is always zeros, so the next sign of life after its last record is the next page.
+  const following = () => page.subarray(end, isLast ? undefined : end + FOLLOWING_ZEROS_MIN);
+  return hasZeroedSector(value, page) || (value.at(-1) === 0 && following().every((byte) => byte === 0));
+}
+
+/** `value` is a view of `page`. */
+function hasZeroedSector(value: Uint8Array, page: Uint8Array): boolean {
+  const start = value.byteOffset - page.byteOffset;
+  for (let at = Math.ceil(start / SECTOR_BYTES) * SECTOR_BYTES; at < start + value.length; at += SECTOR_BYTES)
+    if (page[at] === 0 && page.subarray(at, at + SECTOR_BYTES).every((byte) => byte === 0)) return true;
+  return false;
+}

@@ -1,0 +1,188 @@
+// Recovers what etcd stores beside the keys: users, roles, leases and alarms. It takes them from the newest root in
+// which they are intact, and applies the later entries of the log.
+
+import { concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../../lib/bytes.ts';
+import type { BoltPair } from '../../../../logfmt/containers/bbolt-writer.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { encodeProtoField } from '../../../../logfmt/replace-fields.ts';
+import type { KeyStore } from '../replay/key-store.ts';
+import { ACCESS_BY_PERMISSION_TYPE, AuthStore } from '../replay/permissions.ts';
+import { ALARM_ACTIVATE, EtcdReplay } from '../replay/replay.ts';
+import { changesUsers, toKeyBytes } from '../request.ts';
+import type { LogSurvey, SettingChange } from './log-survey.ts';
+import type { BucketName, Root } from './roots.ts';
+
+export type SavedSettings = Pick<Root, 'index' | 'buckets'> & { readonly revision: number };
+
+export const AUTH_BUCKETS = ['auth', 'authUsers', 'authRoles'] as const;
+
+const REPLAY_BUCKETS = [...AUTH_BUCKETS, 'lease', 'alarm'] as const;
+
+/** The settings of a new cluster, before the first entry of its log. */
+export const EMPTY_SETTINGS: SavedSettings = {
+  index: 0n,
+  revision: 1,
+  buckets: new Map(REPLAY_BUCKETS.map((name) => [name, []])),
+};
+
+const [USER_ADD_FIELD, CHANGE_PASSWORD_FIELD] = [1100, 1103];
+
+export function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): boolean {
+  return names.every((name) => buckets.has(name));
+}
+
+/** Users and roles with all that etcd stores about them. `AuthStore` has only what decides about a request. */
+export class Accounts {
+  readonly permissions: AuthStore = new AuthStore();
+  readonly #credentials = new Map<string, { readonly password: Uint8Array; readonly options: Uint8Array }>();
+
+  constructor({ buckets }: SavedSettings) {
+    for (const { key, value } of buckets.get('auth') ?? []) this.permissions.restoreSetting(decodeUtf8(key), value);
+    for (const { value } of buckets.get('authRoles') ?? []) this.permissions.restoreRole(value);
+    for (const { key, value } of buckets.get('authUsers') ?? []) {
+      this.permissions.restoreUser(value);
+      // authpb.User: name = 1, password = 2, roles = 3, options = 4.
+      const user = ProtoMessage.decode(value);
+      if (user) this.#credentials.set(decodeUtf8(key), { password: user.getBytes(2), options: user.getBytes(4) });
+    }
+  }
+
+  /** The users whose password etcd 3.4 has logged as text. It is not hashed here, so they cannot log in. */
+  get usersWithoutPassword(): readonly string[] {
+    return [...this.permissions.contents.rolesByUser.keys()].filter((name) => {
+      const { password, options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
+      // authpb.UserAddOptions: no_password = 1.
+      return password?.length === 0 && !ProtoMessage.decode(options)?.getUint64(1);
+    });
+  }
+
+  apply({ header, operation: { field, data } }: SettingChange): void {
+    const { revision } = this.permissions.contents;
+    this.permissions.applyAuthRequest(field, data, header);
+    const request = ProtoMessage.decode(data);
+    if (request === undefined || this.permissions.contents.revision === revision) return;
+    const name = request.getString(1);
+    const readHash = (hashField: number) => Buffer.from(request.getString(hashField), 'base64');
+    const { options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
+    if (field === USER_ADD_FIELD) this.#credentials.set(name, { password: readHash(4), options: request.getBytes(3) });
+    if (field === CHANGE_PASSWORD_FIELD) this.#credentials.set(name, { password: readHash(3), options });
+  }
+
+  encodeBuckets(): Record<(typeof AUTH_BUCKETS)[number], readonly BoltPair[]> {
+    const { isEnabled, revision, rolesByUser, permissionsByRole } = this.permissions.contents;
+    const toPair = (name: string, fields: readonly Uint8Array[]) => ({
+      key: encodeUtf8(name),
+      value: concatBytes([encodeProtoField(1, encodeUtf8(name)), ...fields]),
+    });
+    const authUsers = [...rolesByUser].map(([name, roles]) => {
+      const { password = EMPTY_BYTES, options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
+      // etcd finds a user's roles by binary search.
+      const roleFields = [...roles]
+        .map(encodeUtf8)
+        .sort(Buffer.compare)
+        .map((role) => encodeProtoField(3, role));
+      return toPair(name, [encodeProtoField(2, password), ...roleFields, encodeProtoField(4, options)]);
+    });
+    const authRoles = [...permissionsByRole].map(([name, permissions]) => {
+      const fields = permissions.map(({ access, key, end }) => {
+        const type = encodeProtoField(1, BigInt(ACCESS_BY_PERMISSION_TYPE.indexOf(access)));
+        const range = [encodeProtoField(2, toKeyBytes(key)), ...(end ? [encodeProtoField(3, toKeyBytes(end))] : [])];
+        return encodeProtoField(2, concatBytes([type, ...range]));
+      });
+      return toPair(name, fields);
+    });
+    const auth = [
+      { key: encodeUtf8('authEnabled'), value: Uint8Array.of(Number(isEnabled)) },
+      { key: encodeUtf8('authRevision'), value: encodeUint64BE(BigInt(revision)) },
+    ];
+    return { auth, authUsers, authRoles };
+  }
+}
+
+export function encodeUint64BE(value: bigint): Uint8Array {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(value);
+  return bytes;
+}
+
+/** Returns the TTL of each lease by its ID. */
+export function decodeLeases(saved: SavedSettings | undefined): Map<bigint, bigint> {
+  // leasepb.Lease: ID = 1, TTL = 2.
+  const leases = (saved?.buckets.get('lease') ?? []).flatMap(({ value }) => ProtoMessage.decode(value) ?? []);
+  return new Map(leases.map((lease) => [lease.getUint64(1), lease.getUint64(2)]));
+}
+
+/**
+ * Creates a replay with the settings as they were after the entry `index`, and grants the leases of that time in `keys`.
+ * Returns undefined if none of `candidates` leads to those settings.
+ */
+export function createReplayAt(
+  index: bigint,
+  keys: KeyStore,
+  candidates: readonly SavedSettings[],
+  log: LogSurvey,
+): EtcdReplay | undefined {
+  const listChanges = (after: bigint, through: bigint) =>
+    log.settingChanges.filter((change) => after < change.index && change.index <= through);
+  const saved = candidates.find(
+    (each) =>
+      hasBuckets(each, REPLAY_BUCKETS) && log.continuesFrom(each.index) && !listChanges(index, each.index).length,
+  );
+  if (saved === undefined) return undefined;
+  const replay = new EtcdReplay({ keys, permissions: new Accounts(saved).permissions });
+  for (const alarm of (saved.buckets.get('alarm') ?? []).flatMap(({ key }) => ProtoMessage.decode(key) ?? []))
+    replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(1), alarm.getUint64(2));
+  for (const change of listChanges(saved.index, index)) replay.apply(change);
+  const isAlive = new Map([...decodeLeases(saved).keys()].map((id) => [id, true]));
+  // A lease that the log revokes later existed, and one that it grants later did not.
+  for (const event of log.leaseEvents.toReversed())
+    if (index < event.index && event.index <= saved.index) isAlive.set(event.id, event.ttlSeconds === undefined);
+  for (const event of log.leaseEvents)
+    if (saved.index < event.index && event.index <= index) isAlive.set(event.id, event.ttlSeconds !== undefined);
+  for (const [id, exists] of isAlive) if (exists) keys.grantLease(id);
+  return replay;
+}
+
+/** The settings of the salvaged cluster. */
+export interface LastSettings {
+  /** Undefined if users or roles are lost. */
+  readonly accounts: Accounts | undefined;
+  /** Set if no log continues the accounts: they lack any change after this revision. */
+  readonly accountsRevision: number | undefined;
+  readonly leases: ReadonlyMap<bigint, bigint>;
+}
+
+/** `candidates` are ordered by age, newest first, and `logs` by their first entries. */
+export function findLastSettings(candidates: readonly SavedSettings[], logs: readonly LogSurvey[]): LastSettings {
+  const savedAccounts = candidates.find((each) => hasBuckets(each, AUTH_BUCKETS));
+  const accounts = savedAccounts && new Accounts(savedAccounts);
+  const changes = listLaterEvents(savedAccounts?.index ?? 0n, logs, (log) => log.settingChanges);
+  for (const change of changes.events) if (changesUsers(change.operation)) accounts?.apply(change);
+  const savedLeases = candidates.find((each) => each.buckets.has('lease'));
+  const leases = decodeLeases(savedLeases);
+  for (const { id, ttlSeconds } of listLaterEvents(savedLeases?.index ?? 0n, logs, (log) => log.leaseEvents).events) {
+    if (ttlSeconds === undefined) leases.delete(id);
+    else if (!leases.has(id)) leases.set(id, ttlSeconds);
+  }
+  const isContinued = changes.last > (savedAccounts?.index ?? 0n) || logs.at(-1)?.last === changes.last;
+  const isUpToDate =
+    isContinued &&
+    [...logs.map(({ last }) => last), ...candidates.map(({ index }) => index)].every((last) => last <= changes.last);
+  return { accounts, accountsRevision: isUpToDate ? undefined : savedAccounts?.revision, leases };
+}
+
+/** Lists the events after `index` up to the first entry that no log has. `last` is the entry before that one. */
+function listLaterEvents<T extends { readonly index: bigint }>(
+  index: bigint,
+  logs: readonly LogSurvey[],
+  listEvents: (log: LogSurvey) => readonly T[],
+): { readonly events: readonly T[]; readonly last: bigint } {
+  let last = index;
+  const events = logs.flatMap((log) => {
+    if (!log.continuesFrom(last)) return [];
+    const later = listEvents(log).filter((event) => event.index > last);
+    last = log.last;
+    return later;
+  });
+  return { events, last };
+}
