@@ -7,6 +7,7 @@ import { LogFile } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { parseMemberAttributes } from '../systems/etcd/describe-entry.ts';
 import {
+  addDoubt,
   type Evidence,
   isSound,
   judgeKeys,
@@ -17,6 +18,7 @@ import {
 } from '../systems/etcd/salvage/evidence.ts';
 import { ExactReplay, listCertainRecords, listStarts } from '../systems/etcd/salvage/exact-replay.ts';
 import type { Pairing } from '../systems/etcd/salvage/log-survey.ts';
+import { getRevision } from '../systems/etcd/salvage/positions.ts';
 import { type ScannedDatabase, scanDatabase } from '../systems/etcd/salvage/scan-database.ts';
 import {
   EMPTY_SETTINGS,
@@ -202,22 +204,28 @@ async function addUnplacedWrites(
   let doneThrough = 0n;
   for (const part of parts) {
     const { survey } = part;
-    confirmValues(verdicts, part);
+    const pairings = survey.pairWith(mergeCopies(evidence));
+    checkValues(verdicts, part, pairings);
     const replay = replayed.find(({ from, to }) => from.index <= survey.last && survey.last <= to.index);
     if (survey.last <= doneThrough || replay !== undefined) continue;
     doneThrough = survey.last;
-    const writes = new UnplacedWrites(verdicts, survey.pairWith(mergeCopies(evidence)), survey.last >= lastIndex);
+    const writes = new UnplacedWrites(verdicts, pairings, survey.last >= lastIndex);
     await visitPart(part, 0n, onProgress, (entry, file) => writes.add(entry, file));
     nextRevision = writes.finish(nextRevision);
   }
   return nextRevision;
 }
 
-/** The log has checksums, so a value that it puts under the same key is intact. */
-function confirmValues({ keys }: Verdicts, { survey }: LogPart): void {
+/** The log has checksums, so a value that it puts under the same key is intact, and one that it should put but lacks is not. */
+function checkValues({ keys }: Verdicts, { survey }: LogPart, pairings: readonly Pairing[]): void {
+  const [start = Infinity, end = 0] = [pairings[1]?.revision, pairings.at(-1)?.revision];
   for (const [key, verdict] of keys) {
     const { record, doubts } = verdict;
-    if (record.quality === 'checksummed' || survey.findPut(record) === undefined) continue;
+    if (record.quality === 'checksummed' || !verdict.exists) continue;
+    const revision = getRevision(record.position);
+    if (start <= revision && revision <= end && survey.lacksPut(record))
+      keys.set(key, addDoubt(verdict, 'unconfirmed'));
+    if (survey.findPut(record) === undefined) continue;
     keys.set(key, {
       ...verdict,
       record: { ...record, quality: 'checksummed' },

@@ -1,7 +1,7 @@
 // Collects the records in the leaves of a damaged database, and tells intact ones from those that were overwritten.
 
 import { EMPTY_BYTES, startsWith } from '../../../../lib/bytes.ts';
-import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { type BoltItem, PAGE_HEADER_BYTES } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { FoundPage } from '../../../../logfmt/containers/bbolt-scan.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
 import { decodeRecord } from '../history/records.ts';
@@ -72,7 +72,7 @@ export class LeafCollector {
         version,
         lease,
         valueCrc: crc32(value) | 0,
-        quality: this.#rateValue(record.key, value, page, { end, isLast: i === items.length - 1 }),
+        quality: this.#rateValue(record.key, value, page, { end, next: items[i + 1] }),
         file: this.#file,
         offset: value.length === 0 ? 0 : item.valueOffset + value.byteOffset - item.value.byteOffset,
         bytes: value.length,
@@ -93,6 +93,7 @@ export class LeafCollector {
     this.isKubernetes ||= startsWith(value, PROTOBUF_PREFIX);
     if (place.end > page.intactBytes) return 'unreadable';
     if (this.#hasValidHash) return 'checksummed';
+    if (isFollowedByForeignBytes(page.bytes, place)) return 'suspect';
     if (value.length === 0 || !mayBeZeroed(value, page.bytes, place)) return 'plain';
     const isDamaged = this.isKubernetes ? isDamagedObject(key, value) : undefined;
     // Each object of Kubernetes in protobuf ends with a zero, so only more than one is a sign of damage.
@@ -107,7 +108,7 @@ type PageBytes = Pick<FoundPage, 'bytes' | 'intactBytes'>;
 /** Where a record ends in its page. */
 interface RecordPlace {
   readonly end: number;
-  readonly isLast: boolean;
+  readonly next: BoltItem | undefined;
 }
 
 function decodeValidRecord({ key, value }: BoltItem) {
@@ -121,10 +122,16 @@ function decodeValidRecord({ key, value }: BoltItem) {
   return hasValidNumbers ? record : undefined;
 }
 
+/** A lost write leaves old bytes in a page. If they follow a value, they may have begun inside it. */
+function isFollowedByForeignBytes(page: Uint8Array, { end, next }: RecordPlace): boolean {
+  if (next === undefined) return page.subarray(end, -PAGE_HEADER_BYTES).some((byte) => byte !== 0);
+  return decodePosition(next.key) === undefined && next.key.some((byte) => byte !== 0);
+}
+
 /** Values have no checksum. But a disk that loses data returns zeros, and rarely stops at the end of a value. */
-function mayBeZeroed(value: Uint8Array, page: Uint8Array, { end, isLast }: RecordPlace): boolean {
+function mayBeZeroed(value: Uint8Array, page: Uint8Array, { end, next }: RecordPlace): boolean {
   // The rest of a page is always zeros, so the next sign of life after its last record is the next page.
-  const following = () => page.subarray(end, isLast ? undefined : end + FOLLOWING_ZEROS_MIN);
+  const following = () => page.subarray(end, next && end + FOLLOWING_ZEROS_MIN);
   return hasZeroedSector(value, page) || (value.at(-1) === 0 && following().every((byte) => byte === 0));
 }
 

@@ -99,6 +99,11 @@ export class LogSurvey {
     return this.#puts.get(namePut(copy))?.[0];
   }
 
+  /** Whether no entry can have made a record. A put that keeps the value can make any. */
+  lacksPut(copy: RecordCopy): boolean {
+    return this.findPut(copy) === undefined && !this.#keysWithKeptValue.has(copy.key);
+  }
+
   /** Pairs each record with the entry that made it, if no other entry or record has the same key and value. */
   pairWith(copies: readonly RecordCopy[]): readonly Pairing[] {
     const positions = new Map<string, Position | undefined>();

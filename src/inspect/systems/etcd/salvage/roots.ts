@@ -61,8 +61,8 @@ export function* readNewestRoots(pageIds: readonly number[], shape: FileShape): 
   for (const pageId of pageIds) candidates.push(...(yield* readRoot(pageId, meta, ['meta'])));
   candidates.sort(
     (a, b) =>
-      Number(b.index - a.index) ||
       b.scheduledCompaction - a.scheduledCompaction ||
+      Number(b.index - a.index) ||
       b.finishedCompaction - a.finishedCompaction ||
       Number(b.pageId === committedRootId) - Number(a.pageId === committedRootId),
   );

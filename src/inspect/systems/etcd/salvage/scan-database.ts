@@ -7,7 +7,7 @@ import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { type FoundPage, guessPageSize, scanBoltPages } from '../../../../logfmt/containers/bbolt-scan.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { hasBackupHash } from '../replay/database.ts';
-import type { Evidence, SourceFile, Stretch } from './evidence.ts';
+import type { Evidence, RecordCopy, SourceFile, Stretch } from './evidence.ts';
 import { type KeyLeaf, LeafCollector } from './leaves.ts';
 import { decodePosition, getRevision, isAdjacent, type Position, toPosition } from './positions.ts';
 import { type Root, readNewestRoots } from './roots.ts';
@@ -48,8 +48,9 @@ export function* scanDatabase(file: SourceFile, fileBytes: number): ReadSteps<Sc
       );
   });
   const newestRoots = yield* readNewestRoots(rootIds, { pageSize, fileBytes, committedRootId: meta?.rootPageId });
-  const keyRoots = newestRoots.map(({ keyRoot }) => {
-    if (typeof keyRoot === 'number') return tree.pages.get(keyRoot);
+  const findEnd = () => leaves.stretches.reduce((last, stretch) => maxBigInt(last, stretch.end - 1n), 0n);
+  const tops = newestRoots.map(({ keyRoot, pageId }) => {
+    if (typeof keyRoot === 'number') return tree.findTop(keyRoot, pageId === meta?.rootPageId ? findEnd() : undefined);
     // A small bucket lies within the root page, and has too few bytes to tell zeros from damage.
     const inline = { bytes: new Uint8Array(0), intactBytes: fileBytes };
     return keyRoot?.type === 'leaf' ? leaves.addLeaf(keyRoot.items, inline, 0) : undefined;
@@ -57,19 +58,20 @@ export function* scanDatabase(file: SourceFile, fileBytes: number): ReadSteps<Sc
   const compactedThrough = Math.max(leaves.compactedThrough, ...newestRoots.map((root) => root.scheduledCompaction));
   tree.joinNeighbours(compactedThrough);
   const walkedRoots = newestRoots.map((root, i) => {
+    const isCommitted = root.pageId === meta?.rootPageId;
     // An older tree can mix pages from before and after a compaction that was still running.
-    const isCurrent = (i === 0 || root.pageId === meta?.rootPageId) && root.scheduledCompaction === compactedThrough;
+    const isCurrent = (i === 0 || isCommitted) && root.scheduledCompaction === compactedThrough;
     const liveThrough = isCurrent ? compactedThrough : root.finishedCompaction;
-    return { ...root, revision: tree.markReached(keyRoots[i], root, liveThrough, leaves.stretches) };
+    const isProven = isCommitted && (hasValidHash || typeof root.keyRoot !== 'number');
+    return { ...root, revision: tree.markReached(tops[i], { ...root, liveThrough, isProven }, leaves) };
   });
   // A restore restarts the indexes, so a freed root from before it can seem newer than the committed one.
   const committed = walkedRoots.find(({ pageId }) => pageId === meta?.rootPageId);
   const roots = walkedRoots.filter(
     (root) => !(committed && root.index > committed.index && root.revision < committed.revision),
   );
-  const end = leaves.stretches.reduce((last, stretch) => maxBigInt(last, stretch.end - 1n), tree.lastSeparator);
   const copies = leaves.copies.sort((a, b) => compareBigInts(a.position, b.position));
-  const lastRevision = Math.max(compactedThrough, getRevision(end));
+  const lastRevision = Math.max(compactedThrough, getRevision(maxBigInt(findEnd(), tree.lastSeparator)));
   const { stretches, isKubernetes } = leaves;
   return { file, hasValidHash, isKubernetes, roots, copies, stretches, compactedThrough, lastRevision };
 }
@@ -78,6 +80,16 @@ function mayBeRoot({ page }: FoundPage): boolean {
   if (page.type === 'leaf') return page.items.some(({ isBucket }) => isBucket);
   return page.children.some(({ key }, i) => i === 0 && decodeUtf8(key) === FIRST_BUCKET);
 }
+
+/** A compaction leaves one record of each key. So a tree that has two is older than the compaction. */
+function hasReplacedRecord(copies: readonly RecordCopy[], reached: ReadonlySet<Stretch>, compaction: number): boolean {
+  const end = toPosition(compaction + 1);
+  const compacted = copies.filter(({ stretch, position }) => position < end && stretch && reached.has(stretch));
+  return new Set(compacted.map(({ key }) => key)).size < compacted.length;
+}
+
+/** `isProven` means that the top page certainly belongs to the root. */
+type RootClaim = Root & { readonly liveThrough: number; readonly isProven: boolean };
 
 type KeyPage = KeyLeaf | KeyBranch;
 
@@ -92,7 +104,9 @@ class KeyPages {
     if (page.type !== 'branch') return;
     const children = page.children.map(({ key, pageId }) => ({ first: decodePosition(key), pageId }));
     if (children.some(({ first }) => first !== undefined)) this.pages.set(id, { first: children[0]?.first, children });
-    for (const { first = 0n } of children) this.lastSeparator = maxBigInt(this.lastSeparator, first);
+    // A key next to a damaged one may be damaged too.
+    if (children.every(({ first }) => first !== undefined))
+      this.lastSeparator = maxBigInt(this.lastSeparator, children.at(-1)?.first ?? 0n);
   }
 
   /** Extends each leaf up to the next one, if a branch shows that nothing was between them. */
@@ -100,7 +114,7 @@ class KeyPages {
     for (const page of this.pages.values()) {
       if (!('children' in page)) continue;
       for (const [i, child] of page.children.entries()) {
-        const next = page.children[i + 1]?.first;
+        const next = this.#findStart(page.children[i + 1]);
         const { last, stretches = [] } = this.#findEdge(this.#findChild(child), -1) ?? {};
         const stretch = stretches.at(-1);
         if (next === undefined || last === undefined || stretch === undefined || next <= last) continue;
@@ -111,36 +125,55 @@ class KeyPages {
     }
   }
 
+  /**
+   * A root has only the ID of its top page, and a lost write or a later one may have left another page there. So the top
+   * must not be a child. It may be a leaf only for the committed root, and only if it has the file's `lastRecord`.
+   */
+  findTop(id: number, lastRecord: Position | undefined): KeyPage | undefined {
+    const top = this.pages.get(id);
+    if (top === undefined || !('children' in top || (lastRecord && top.last === lastRecord))) return undefined;
+    const isParent = (page: KeyPage) =>
+      'children' in page && page.children.some((each) => this.#findChild(each) === top);
+    return [...this.pages.values()].some(isParent) ? undefined : top;
+  }
+
   /** Records in the stretches of a tree that it reaches them. Returns the last revision that it reaches. */
-  markReached(top: KeyPage | undefined, root: Root, liveThrough: number, allStretches: Stretch[]): number {
-    let lastRevision = 0;
-    let isIntact = true;
-    const visit = (page: KeyPage | undefined, depth: number): void => {
-      if (page === undefined || depth > TREE_DEPTH_MAX) isIntact = false;
-      else if ('children' in page) for (const child of page.children) visit(this.#findChild(child), depth + 1);
-      else
-        for (const stretch of page.stretches) {
-          stretch.uniqueThrough = Math.max(stretch.uniqueThrough, root.finishedCompaction);
-          stretch.liveThrough = Math.max(stretch.liveThrough, liveThrough);
-          lastRevision = Math.max(lastRevision, getRevision(page.last ?? stretch.start));
-        }
-    };
-    visit(top, 0);
-    // The compaction may have removed the last revisions, if they were deletions.
-    if (isIntact) lastRevision = Math.max(lastRevision, root.scheduledCompaction);
+  markReached(top: KeyPage | undefined, root: RootClaim, leaves: LeafCollector): number {
+    const reached = new Set(this.#listStretches(top));
     const [first, last] = [this.#findEdge(top, 0), this.#findEdge(top, -1)];
     const [head, tail] = [first?.stretches[0], last?.stretches.at(-1)];
+    // A compaction by an older etcd removes the last revisions if they are deletions. But a stale tree also ends early.
+    let lastRevision = root.isProven ? root.scheduledCompaction : 0;
+    for (const { end } of reached) lastRevision = Math.max(lastRevision, getRevision(end - 1n));
+    const endsEarly = last?.last !== undefined && lastRevision < root.scheduledCompaction;
+    const startsLate = (top?.first ?? 0n) > toPosition(Math.max(root.scheduledCompaction, 1) + 1);
+    if (endsEarly || startsLate || hasReplacedRecord(leaves.copies, reached, root.finishedCompaction)) return 0;
+    for (const stretch of reached) {
+      stretch.uniqueThrough = Math.max(stretch.uniqueThrough, root.finishedCompaction);
+      stretch.liveThrough = Math.max(stretch.liveThrough, root.liveThrough);
+    }
     const end = toPosition(lastRevision + 1);
     if (first?.first !== undefined && head !== undefined) head.start = 0n;
     if (last?.last !== undefined && tail !== undefined) tail.end = maxBigInt(tail.end, end);
-    if (first?.isEmpty) allStretches.push({ start: 0n, end, uniqueThrough: 0, liveThrough: 0 });
+    if (first?.isEmpty) leaves.stretches.push({ start: 0n, end, uniqueThrough: 0, liveThrough: 0 });
     return lastRevision;
+  }
+
+  #listStretches(page: KeyPage | undefined, depth = 0): readonly Stretch[] {
+    if (page === undefined || depth > TREE_DEPTH_MAX) return [];
+    if (!('children' in page)) return page.stretches;
+    return page.children.flatMap((child) => this.#listStretches(this.#findChild(child), depth + 1));
   }
 
   /** A branch has the first key of each child. A page with another one is not that child, but older or newer. */
   #findChild({ first, pageId }: KeyBranch['children'][number]): KeyPage | undefined {
     const page = this.pages.get(pageId);
     return first !== undefined && page?.first === first ? page : undefined;
+  }
+
+  /** A torn sector can change the end of a key in a branch, so only the child itself confirms more than the revision. */
+  #findStart(child: KeyBranch['children'][number] | undefined): Position | undefined {
+    return child?.first === undefined || this.#findChild(child) ? child?.first : toPosition(getRevision(child.first));
   }
 
   /** Returns the first or the last leaf below a page. */
