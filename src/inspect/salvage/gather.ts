@@ -77,6 +77,7 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     ...findLastSettings(
       saved,
       parts.map(({ survey }) => survey),
+      [...roots, ...replayed.map(({ to }) => to)].some(({ revision }) => revision >= verdicts.revision),
     ),
     nextRevision,
     saved,

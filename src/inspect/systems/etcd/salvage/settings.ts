@@ -152,8 +152,15 @@ export interface LastSettings {
   readonly leases: ReadonlyMap<bigint, bigint>;
 }
 
-/** `candidates` are ordered by age, newest first, and `logs` by their first entries. */
-export function findLastSettings(candidates: readonly SavedSettings[], logs: readonly LogSurvey[]): LastSettings {
+/**
+ * `candidates` are ordered by age, newest first, and `logs` by their first entries. `reachesEnd` means that a root or a
+ * replay has the last revision. Otherwise leaves may have survived that are newer than both.
+ */
+export function findLastSettings(
+  candidates: readonly SavedSettings[],
+  logs: readonly LogSurvey[],
+  reachesEnd: boolean,
+): LastSettings {
   const savedAccounts = candidates.find((each) => hasBuckets(each, AUTH_BUCKETS));
   const accounts = savedAccounts && new Accounts(savedAccounts);
   const changes = listLaterEvents(savedAccounts?.index ?? 0n, logs, (log) => log.settingChanges);
@@ -167,6 +174,7 @@ export function findLastSettings(candidates: readonly SavedSettings[], logs: rea
   const isContinued = changes.last > (savedAccounts?.index ?? 0n) || logs.at(-1)?.last === changes.last;
   const isUpToDate =
     isContinued &&
+    reachesEnd &&
     [...logs.map(({ last }) => last), ...candidates.map(({ index }) => index)].every((last) => last <= changes.last);
   return { accounts, accountsRevision: isUpToDate ? undefined : savedAccounts?.revision, leases };
 }
