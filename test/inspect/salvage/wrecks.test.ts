@@ -21,8 +21,12 @@ it.each(DAMAGE_NAMES)('reports each key that is wrong after this damage: %s', as
     }
 });
 
-it('does not take a leaf that has replaced the top page for the entire tree', async () => {
-  expect((await judge({ source: single, seed: 692, damage: 'lost pages', log: 'damaged' })).faults).toEqual([]);
+it.each([
+  ['a leaf in place of the top page', { seed: 692, damage: 'lost pages', log: 'damaged' }],
+  ['a last leaf that ends within a transaction', { seed: 2583, damage: 'lost sectors', log: 'none' }],
+  ['old users above a newer tree', { seed: 2193, damage: 'lost sectors', log: 'none' }],
+] as const)('is not misled by %s', async (_, trial) => {
+  expect((await judge({ source: single, ...trial })).faults).toEqual([]);
 });
 
 it('has no doubt about an intact tree whose meta pages are lost', async () => {

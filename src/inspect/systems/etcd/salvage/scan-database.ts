@@ -48,9 +48,8 @@ export function* scanDatabase(file: SourceFile, fileBytes: number): ReadSteps<Sc
       );
   });
   const newestRoots = yield* readNewestRoots(rootIds, { pageSize, fileBytes, committedRootId: meta?.rootPageId });
-  const findEnd = () => leaves.stretches.reduce((last, stretch) => maxBigInt(last, stretch.end - 1n), 0n);
   const tops = newestRoots.map(({ keyRoot, pageId }) => {
-    if (typeof keyRoot === 'number') return tree.findTop(keyRoot, pageId === meta?.rootPageId ? findEnd() : undefined);
+    if (typeof keyRoot === 'number') return tree.findTop(keyRoot, pageId === meta?.rootPageId);
     // A small bucket lies within the root page, and has too few bytes to tell zeros from damage.
     const inline = { bytes: new Uint8Array(0), intactBytes: fileBytes };
     return keyRoot?.type === 'leaf' ? leaves.addLeaf(keyRoot.items, inline, 0) : undefined;
@@ -71,7 +70,10 @@ export function* scanDatabase(file: SourceFile, fileBytes: number): ReadSteps<Sc
     (root) => !(committed && root.index > committed.index && root.revision < committed.revision),
   );
   const copies = leaves.copies.sort((a, b) => compareBigInts(a.position, b.position));
-  const lastRevision = Math.max(compactedThrough, getRevision(maxBigInt(findEnd(), tree.lastSeparator)));
+  const lastRevision = Math.max(
+    compactedThrough,
+    getRevision(maxBigInt(tree.lastPosition, copies.at(-1)?.position ?? 0n)),
+  );
   const { stretches, isKubernetes } = leaves;
   return { file, hasValidHash, isKubernetes, roots, copies, stretches, compactedThrough, lastRevision };
 }
@@ -96,17 +98,18 @@ type KeyPage = KeyLeaf | KeyBranch;
 /** The pages of the bucket `key`, of all ages. */
 class KeyPages {
   readonly pages = new Map<number, KeyPage>();
-  /** A branch can prove that a revision existed whose leaf is lost. */
-  lastSeparator: Position = 0n;
+  /** The last record in any page. A branch can prove that one existed whose leaf is lost. */
+  lastPosition: Position = 0n;
 
   add({ id, page }: FoundPage, leaf: KeyLeaf | undefined): void {
     if (leaf !== undefined) this.pages.set(id, leaf);
+    for (const { end } of leaf?.stretches ?? []) this.lastPosition = maxBigInt(this.lastPosition, end - 1n);
     if (page.type !== 'branch') return;
     const children = page.children.map(({ key, pageId }) => ({ first: decodePosition(key), pageId }));
     if (children.some(({ first }) => first !== undefined)) this.pages.set(id, { first: children[0]?.first, children });
     // A key next to a damaged one may be damaged too.
     if (children.every(({ first }) => first !== undefined))
-      this.lastSeparator = maxBigInt(this.lastSeparator, children.at(-1)?.first ?? 0n);
+      this.lastPosition = maxBigInt(this.lastPosition, children.at(-1)?.first ?? 0n);
   }
 
   /** Extends each leaf up to the next one, if a branch shows that nothing was between them. */
@@ -127,11 +130,11 @@ class KeyPages {
 
   /**
    * A root has only the ID of its top page, and a lost write or a later one may have left another page there. So the top
-   * must not be a child. It may be a leaf only for the committed root, and only if it has the file's `lastRecord`.
+   * must not be a child. It may be a leaf only for the committed root, and only if it has the file's last record.
    */
-  findTop(id: number, lastRecord: Position | undefined): KeyPage | undefined {
+  findTop(id: number, isCommitted: boolean): KeyPage | undefined {
     const top = this.pages.get(id);
-    if (top === undefined || !('children' in top || (lastRecord && top.last === lastRecord))) return undefined;
+    if (top === undefined || !('children' in top || (isCommitted && top.last === this.lastPosition))) return undefined;
     const isParent = (page: KeyPage) =>
       'children' in page && page.children.some((each) => this.#findChild(each) === top);
     return [...this.pages.values()].some(isParent) ? undefined : top;
@@ -154,7 +157,8 @@ class KeyPages {
     }
     const end = toPosition(lastRevision + 1);
     if (first?.first !== undefined && head !== undefined) head.start = 0n;
-    if (last?.last !== undefined && tail !== undefined) tail.end = maxBigInt(tail.end, end);
+    // If a later record exists, the last leaf may be a newer version that ends within a transaction.
+    if (tail !== undefined && (last?.last ?? -1n) >= this.lastPosition) tail.end = maxBigInt(tail.end, end);
     if (first?.isEmpty) leaves.stretches.push({ start: 0n, end, uniqueThrough: 0, liveThrough: 0 });
     return lastRevision;
   }

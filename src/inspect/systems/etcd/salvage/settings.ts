@@ -12,7 +12,7 @@ import { changesUsers, toKeyBytes } from '../request.ts';
 import type { LogSurvey, SettingChange } from './log-survey.ts';
 import type { BucketName, Root } from './roots.ts';
 
-export type SavedSettings = Pick<Root, 'index' | 'buckets'> & { readonly revision: number };
+export type SavedSettings = Pick<Root, 'index' | 'buckets' | 'scheduledCompaction'> & { readonly revision: number };
 
 export const AUTH_BUCKETS = ['auth', 'authUsers', 'authRoles'] as const;
 
@@ -22,6 +22,7 @@ const REPLAY_BUCKETS = [...AUTH_BUCKETS, 'lease', 'alarm'] as const;
 export const EMPTY_SETTINGS: SavedSettings = {
   index: 0n,
   revision: 1,
+  scheduledCompaction: 0,
   buckets: new Map(REPLAY_BUCKETS.map((name) => [name, []])),
 };
 
@@ -176,7 +177,9 @@ export function findLastSettings(
     isContinued &&
     reachesEnd &&
     [...logs.map(({ last }) => last), ...candidates.map(({ index }) => index)].every((last) => last <= changes.last);
-  return { accounts, accountsRevision: isUpToDate ? undefined : savedAccounts?.revision, leases };
+  // Later pages may have replaced those of an old root. So only its compaction is certainly older than its accounts.
+  const revision = reachesEnd ? savedAccounts?.revision : savedAccounts?.scheduledCompaction;
+  return { accounts, accountsRevision: isUpToDate ? undefined : revision, leases };
 }
 
 /** Lists the events after `index` up to the first entry that no log has. `last` is the entry before that one. */
