@@ -18,7 +18,7 @@ import {
 } from '../systems/etcd/salvage/evidence.ts';
 import { ExactReplay, listCertainRecords, listStarts } from '../systems/etcd/salvage/exact-replay.ts';
 import type { Pairing } from '../systems/etcd/salvage/log-survey.ts';
-import { getRevision } from '../systems/etcd/salvage/positions.ts';
+import { getRevision, hasGap, toPosition } from '../systems/etcd/salvage/positions.ts';
 import { type ScannedDatabase, scanDatabase } from '../systems/etcd/salvage/scan-database.ts';
 import {
   EMPTY_SETTINGS,
@@ -71,13 +71,14 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     throw new RaftError('damaged', 'No key of etcd is left in these files.', {
       suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
     });
+  const intactRoots = roots.filter((root) => !hasGap(verdicts.holes, toPosition(root.scheduledCompaction + 1)));
   const saved = [...roots, ...(parts.some(({ isFromBirth }) => isFromBirth) ? [EMPTY_SETTINGS] : [])];
   return {
     ...verdicts,
     ...findLastSettings(
       saved,
       parts.map(({ survey }) => survey),
-      [...roots, ...replayed.map(({ to }) => to)].some(({ revision }) => revision >= verdicts.revision),
+      [...intactRoots, ...replayed.map(({ to }) => to)].some(({ revision }) => revision >= verdicts.revision),
     ),
     nextRevision,
     saved,

@@ -25,6 +25,7 @@ it.each([
   ['a leaf in place of the top page', { seed: 692, damage: 'lost pages', log: 'damaged' }],
   ['a last leaf that ends within a transaction', { seed: 2583, damage: 'lost sectors', log: 'none' }],
   ['old users above a newer tree', { seed: 2193, damage: 'lost sectors', log: 'none' }],
+  ['old users above a newer tree that has the last revision', { seed: 5223, damage: 'lost sectors', log: 'none' }],
 ] as const)('is not misled by %s', async (_, trial) => {
   expect((await judge({ source: single, ...trial })).faults).toEqual([]);
 });

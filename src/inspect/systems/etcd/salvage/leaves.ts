@@ -50,7 +50,9 @@ export class LeafCollector {
     for (const [i, item] of items.entries()) {
       const position = decodePosition(item.key);
       const record = position === undefined ? undefined : decodeValidRecord(item);
-      if (position === undefined || record === undefined || position < (stretches.at(-1)?.end ?? 0n)) {
+      const place = { end: item.valueOffset + item.value.length - pageOffset, next: items[i + 1] };
+      const isLost = record === undefined || (record.stored === undefined && this.#mayHaveWrongKey(item, page, place));
+      if (position === undefined || isLost || position < (stretches.at(-1)?.end ?? 0n)) {
         last = undefined;
         continue;
       }
@@ -63,7 +65,6 @@ export class LeafCollector {
       if (i === 0) first = position;
       if (record.key === EMPTY_KEY) continue;
       const { value = EMPTY_BYTES, createRevision = 0, version = 0, lease = 0n } = record.stored ?? {};
-      const end = item.valueOffset + item.value.length - pageOffset;
       this.copies.push({
         position,
         key: this.#intern(record.key),
@@ -72,7 +73,7 @@ export class LeafCollector {
         version,
         lease,
         valueCrc: crc32(value) | 0,
-        quality: this.#rateValue(record.key, value, page, { end, next: items[i + 1] }),
+        quality: this.#rateValue(record.key, value, page, place),
         file: this.#file,
         offset: value.length === 0 ? 0 : item.valueOffset + value.byteOffset - item.value.byteOffset,
         bytes: value.length,
@@ -87,6 +88,11 @@ export class LeafCollector {
   #intern(key: BinaryKey): BinaryKey {
     if (!this.#keys.has(key)) this.#keys.set(key, key);
     return this.#keys.get(key) ?? key;
+  }
+
+  /** A deletion ends with its key, so damage to its end would make it the deletion of another key. */
+  #mayHaveWrongKey({ value }: BoltItem, { bytes }: PageBytes, place: RecordPlace): boolean {
+    return !this.#hasValidHash && (isFollowedByForeignBytes(bytes, place) || mayBeZeroed(value, bytes, place));
   }
 
   #rateValue(key: BinaryKey, value: Uint8Array, page: PageBytes, place: RecordPlace): RecordCopy['quality'] {
