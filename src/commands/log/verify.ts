@@ -93,7 +93,7 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   #printStateFileReport({ report, advice }: StateFileCheck): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
-    for (const line of advice) this.print(line);
+    for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
   }
 }
 

@@ -1,8 +1,10 @@
 // Joins the databases, backups and logs of a broken etcd into one verdict about each key.
 
+import { getHeapStatistics } from 'node:v8';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
+import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { LogFile } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { parseMemberAttributes } from '../systems/etcd/describe-entry.ts';
@@ -99,6 +101,9 @@ async function scanFile(source: SourceFile, onProgress: OnProgress): Promise<Sca
   while (step.done !== true) {
     doneBytes = Math.max(doneBytes, step.value.position);
     onProgress(doneBytes, before.bytes);
+    // Judging the records needs about as much memory again, and has no checks of its own.
+    const heap = getHeapStatistics();
+    throwIfHeapIsFull({ ...heap, used_heap_size: 2 * heap.used_heap_size });
     step = steps.next(await file.read(step.value.position, step.value.length));
   }
   if (await file.hasChangedSince(before)) throw createChangedFileError(source.name);

@@ -19,6 +19,8 @@ import { BOLT_HEAD_BYTES, isBoltFile, readBoltMeta } from '../../../logfmt/conta
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { KeyState } from '../../replay/key-state.ts';
+import { hasEtcdRecords } from '../../systems/etcd/detect-records.ts';
+import { ETCD_DATABASE_FORMAT } from '../../systems/etcd/format.ts';
 import type { SavedReplay } from '../../systems/foreign-replay.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import { BackupChecker } from '../../systems/hashicorp/backup.ts';
@@ -42,6 +44,9 @@ const SNAPSHOT_FILES = ['meta.json', 'state.bin'];
 /** Log files may legitimately be empty or all zeros. Any other file is expected to be a backup or a database. */
 const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
 
+/** How far a file without buckets is searched for records of etcd. It may be a large log with another name. */
+const RECORD_SEARCH_BYTES_MAX = 16 * 1024 * 1024;
+
 /** Returns undefined for files that are not state files. Errors: `unsupported`, `not-permitted`, `disk-failed`. */
 export async function checkStateFile(
   path: string,
@@ -52,9 +57,12 @@ export async function checkStateFile(
   if (snapshotDirectory !== undefined) return await checkSnapshotDirectory(snapshotDirectory);
   const head = await readHeaderOrEmpty(path);
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
-  if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
+  const isWreck = await isEtcdWithoutBuckets(path);
+  if (!isBoltFile(head) && !isWreck) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
-  const format = STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
+  const format = isWreck
+    ? ETCD_DATABASE_FORMAT
+    : STATE_FORMATS.find(({ matchesBuckets }) => matchesBuckets(bucketNames));
   if (format === undefined && !bucketNames.includes(HASHICORP_LOG_BUCKET) && basename(path) !== HASHICORP_LOG_FILE)
     return await checkOtherBoltFile(path, quotedPath, bucketNames);
   const report = format && (await runFileParser(path, (fileBytes) => format.check(fileBytes)));
@@ -65,6 +73,12 @@ export async function checkStateFile(
     ? format.suggestUsage?.(quotedPath, report)
     : format.suggestRepair(quotedPath, siblingFiles, report);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
+}
+
+async function isEtcdWithoutBuckets(path: string): Promise<boolean> {
+  if (LOG_NAME_PATTERN.test(basename(path)) || (await readHeaderOrEmpty(path)).length === 0) return false;
+  if ((await readBucketNames(path)).length > 0) return false;
+  return (await runFileParser(path, (bytes) => hasEtcdRecords(Math.min(bytes, RECORD_SEARCH_BYTES_MAX)))) === true;
 }
 
 /** Reports the damage of a bbolt file without a log or a state. Throws `unsupported` if it has none. */
@@ -136,7 +150,8 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
 /** Throws `damaged` for a bbolt file if neither its buckets nor its name show what it is, as in a cut backup. */
 export async function throwIfUnrecognizable(path: string, name: string): Promise<void> {
   if (basename(name) === HASHICORP_LOG_FILE) return;
-  if (!isBoltFile(await readHeaderOrEmpty(path)) || (await readBucketNames(path)).length > 0) return;
+  const isDatabase = isBoltFile(await readHeaderOrEmpty(path)) || (await isEtcdWithoutBuckets(path));
+  if (!isDatabase || (await readBucketNames(path)).length > 0) return;
   if (await runFileParser(path, isTreeIntact)) return;
   throw new RaftError('damaged', `${name} is damaged: its buckets cannot be read.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}`],

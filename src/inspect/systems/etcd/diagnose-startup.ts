@@ -9,7 +9,7 @@ import {
   formatEtcdctl,
   suggestCompaction,
 } from './advice/context.ts';
-import { buildProcedures } from './advice/procedures.ts';
+import { buildProcedures, formatSalvage } from './advice/procedures.ts';
 import { formatTlsFlags } from './installation.ts';
 import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFiles } from './member-files.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
@@ -126,18 +126,31 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
 }
 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {
-  const { rejoin, restore, restoresBackup } = buildProcedures(context);
-  const appliedIndex = context.database?.consistentIndex ?? 0;
-  const restoreText = restoresBackup
-    ? 'restore the last backup. That loses all writes since it was saved:'
-    : `restore its database. That loses any writes after entry ${appliedIndex}:`;
-  if (context.members.length === 1) return [`It is the only member, so ${restoreText}`, ...indent(restore)];
+  const [restoreText, ...restoreSteps] = suggestRestore(context);
+  if (context.members.length === 1) return [`It is the only member, so ${restoreText}`, ...restoreSteps];
   return [
     'If most of the other members run, they have all data. Replace this one:',
-    ...indent(rejoin),
+    ...indent(buildProcedures(context).rejoin),
     'If most of them are lost, run `raft log diff` on all data directories: another member may have newer data.',
     `If none has, stop all members and ${restoreText}`,
-    ...indent(restore),
+    ...restoreSteps,
+  ];
+}
+
+/** The first line continues a sentence. A salvage has no history, so it is only for a database that lacks something. */
+function suggestRestore(context: AdviceContext): readonly string[] {
+  const { database, commitIndex, members } = context;
+  const { restore, restoresBackup } = buildProcedures(context);
+  if (!restoresBackup && database?.ok && database.consistentIndex >= commitIndex)
+    return [`restore its database. That loses any writes after entry ${database.consistentIndex}:`, ...indent(restore)];
+  return [
+    'salvage what is left. If you have a backup, add --backup FILE: the writes since then can come back too.',
+    ...(members.length === 1
+      ? []
+      : ["  # Also name copies of the other members' data directories: they fill the holes."]),
+    ...indent(formatSalvage(context)),
+    'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
+    ...indent(buildProcedures({ ...context, database: undefined }).restore),
   ];
 }
 

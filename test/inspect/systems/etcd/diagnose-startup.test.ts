@@ -119,6 +119,13 @@ describe('a member with a damaged database', () => {
     expect((await advise(root, fixture)).startsWith('Its log is intact from entry 1')).toBe(isRebuilt);
   });
 
+  it('is salvaged only after a rebuild and a replacement, and then restored from that file', async () => {
+    await using root = await TempDir.make();
+    const steps =
+      /rebuild its database.*Replace this one.*raft log salvage \S+ --output rescued.db && BACKUP=.*restore "\$\{BACKUP/s;
+    expect(await advise(root, 'kubernetes')).toMatch(steps);
+  });
+
   it('keeps its manifest if BACKUP is not set', async () => {
     await using root = await TempDir.make();
     const block = (await advise(root, 'no-snap-3.7')).replace(/^\S.*/gm, '');
@@ -143,6 +150,20 @@ it('the restore of a database that is older than the log names the backup', asyn
   await dir.write(WAL, writer.state(1, 70).file());
   await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
   expect((await verify(dir.path)).restorable?.commands.join()).toMatch(/entries 62 to 70.*your last backup/);
+});
+
+it.each([
+  [60, false],
+  [70, true],
+])('an intact database with entry 61, and a damaged log up to %i, is salvaged: %s', async (lastIndex, isSalvaged) => {
+  await using dir = await TempDir.make();
+  await dir.write(WAL, new WalWriter().begin().snapshot(0, 0).put(1, 1).put(lastIndex, 1).state(1, lastIndex).file());
+  await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
+  const advice = (await verify(dir.path)).advice.join('\n');
+  expect([advice.includes('raft log salvage'), advice.includes('--skip-hash-check')]).toEqual([
+    isSalvaged,
+    !isSalvaged,
+  ]);
 });
 
 describe('the advice fits an installation below a mounted root', () => {

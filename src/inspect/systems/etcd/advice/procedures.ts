@@ -21,6 +21,9 @@ const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 
 const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, with its own name and URL.';
 
+const UNKNOWN_MEMBERS_NOTE =
+  '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or it is "default" on localhost.';
+
 export function buildProcedures(context: AdviceContext): Procedures {
   const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
   if (installation?.kind === 'k3s' || installation?.kind === 'rke2')
@@ -145,13 +148,23 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
 
 /** Returns advice for a damaged backup. */
 export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
-  const advice = [
+  // The data directory also has the log.
+  const source = quotedPath.replace(/\/member\/snap\/db(?='?$)/, '');
+  const caveat = findFact(report.facts, 'hash') === 'wrong' ? ' A changed byte inside a value can go unnoticed.' : '';
+  return [
     'If the cluster runs, save a new backup with `etcdctl snapshot save`.',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',
+    `If there is none, or it is too old, salvage this one. Add an older one with --backup FILE.${caveat}`,
+    `  raft log salvage ${source} --output rescued.db`,
   ];
-  if (!report.isReadable) return advice;
-  const command = formatFileRestore(`${quotedPath} --skip-hash-check`, report);
-  return [...advice, 'If there is none, restore this one. Some values may be wrong or missing:', ...command];
+}
+
+/** Returns the commands that salvage a member, and that set the variable which its restore reads. */
+export function formatSalvage({ installation, dataDirectory }: AdviceContext): readonly string[] {
+  const output = dataDirectory === '.' ? '../rescued.db' : 'rescued.db';
+  const command = `raft log salvage ${dataDirectory} --output ${output}`;
+  if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
+  return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace snapshot_*.db with that file.'];
 }
 
 /** Returns the command that restores the output of `raft log salvage`, whose last revision may have been passed. */
@@ -164,7 +177,7 @@ function formatFileRestore(
   { isKubernetes, members }: Pick<EtcdDatabaseReport, 'isKubernetes' | 'members'>,
 ): readonly string[] {
   const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
-  if (members.length === 0) return [command];
+  if (members.length === 0) return [command, `  ${UNKNOWN_MEMBERS_NOTE}`];
   const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`];
   return [`${command} \\`, `    ${formatMemberFlags(members[0], members)}`, ...note];
 }
