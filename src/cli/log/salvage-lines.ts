@@ -3,9 +3,9 @@
 import type { DoubtfulKey, SalvageReport } from '../../inspect/salvage/salvage.ts';
 import { formatSalvagedRestore } from '../../inspect/systems/etcd/advice/procedures.ts';
 import { REPLACED_LEASE_TTL_SECONDS } from '../../inspect/systems/etcd/salvage/backup.ts';
-import { formatCount } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 /** A key with several doubts is counted under the first. */
 const DOUBT_TEXTS = {
@@ -18,6 +18,9 @@ const DOUBT_TEXTS = {
 type DoubtName = keyof typeof DOUBT_TEXTS;
 
 const DOUBT_NAMES = Object.keys(DOUBT_TEXTS) as DoubtName[];
+
+/** The text names the doubtful keys if there are at most so many. */
+const NAMED_KEYS_MAX = 10;
 
 export interface SalvageNames {
   readonly output: string;
@@ -50,14 +53,14 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   const { revision, certainCount, exposedCount, doubtfulKeys, members } = report;
   const counts = countDoubts(doubtfulKeys);
   const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
-    (name) => `${formatCount(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
+    (name) => `${formatExact(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
   );
   const sentences = [
-    `${countKeys(certainCount)} ${pluralizeNoun(certainCount, 'is', 'are')} certain.`,
+    certainCount === 0 ? 'No key is certain.' : `${countNoun(certainCount, 'key is', 'keys are')} certain.`,
     exposedCount > 0 &&
-      `${formatCount(exposedCount)} more ${pluralizeNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
+      `${countNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
     doubts.length > 0 && `${doubts.join(', ')}: see ${names.report}.`,
-    isComplete(report) && `The backup is complete up to revision ${formatCount(revision)}.`,
+    isComplete(report) && `The backup is complete up to revision ${formatExact(revision)}.`,
   ];
   const mayBeDeleted = doubtfulKeys.filter(
     ({ doubts: each }) => each.includes('deleted') && !each.includes('unreadable'),
@@ -70,9 +73,10 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
     : ['The keys that may have been deleted are left out.'];
   return [
     sentences.filter(Boolean).join(' '),
+    ...(doubtfulKeys.length <= NAMED_KEYS_MAX ? doubtfulKeys.map(formatDoubtfulKey) : []),
     ...listWarnings(report),
     ...(mayBeDeleted.length === 0 ? [] : dropAdvice),
-    `To restore ${names.output} into a new data directory:`,
+    `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints, or restore it into a new directory:`,
     ...formatSalvagedRestore(names.output, members),
   ].join('\n');
 }
@@ -83,35 +87,49 @@ function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: Sal
   return hasAllUsers && problemCount + report.replacedLeaseCount + report.contradictedLogs.length === 0;
 }
 
-function countKeys(count: number): string {
-  return `${formatCount(count)} ${pluralizeNoun(count, 'key')}`;
+/** Never rounds, because revisions and the number of saved keys must be exact. */
+function formatExact(count: number): string {
+  return count.toLocaleString('en-US');
+}
+
+function countNoun(count: number, singular: string, plural?: string): string {
+  return `${formatExact(count)} ${pluralizeNoun(count, singular, plural)}`;
+}
+
+function formatDoubtfulKey({ key, object, doubts }: DoubtfulKey): string {
+  return `  ${escapeControlCharacters(object ?? key)} ${DOUBT_TEXTS[findMainDoubt(doubts)][0]}`;
+}
+
+function findMainDoubt(doubts: DoubtfulKey['doubts']): DoubtName {
+  return DOUBT_NAMES.find((name) => doubts.includes(name)) ?? 'unconfirmed';
 }
 
 function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
   const counts = { unreadable: 0, deleted: 0, outdated: 0, unconfirmed: 0 };
-  for (const { doubts } of keys) counts[DOUBT_NAMES.find((name) => doubts.includes(name)) ?? 'unconfirmed']++;
+  for (const { doubts } of keys) counts[findMainDoubt(doubts)]++;
   return counts;
 }
 
 function listWarnings(report: SalvageReport): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
   const { replacedLeaseCount, uncommittedCount, contradictedLogs } = report;
-  const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => formatCount(each ?? 0));
-  const places = lostRanges.length > 1 ? `, in ${formatCount(lostRanges.length)} places` : '';
+  const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => formatExact(each ?? 0));
+  const places = lostRanges.length > 1 ? `, in ${formatExact(lostRanges.length)} places` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
   return [
     lostRanges.length > 0 &&
       `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys may be missing whose names are not known.`,
-    `Writes after revision ${formatCount(revision)} may be missing: lost last writes leave no trace.`,
+    `Writes after revision ${formatExact(revision)} may be missing: the files cannot show whether there were any.`,
     uncommittedCount > 0 &&
-      `The log ends with ${formatCount(uncommittedCount)} ${pluralizeNoun(uncommittedCount, 'entry', 'entries')} that the cluster may not have committed. They are left out.`,
+      `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&
       'Users and roles are lost, so the restored cluster is open: anyone who reaches it can read and write all keys.',
     authenticationRevision !== undefined &&
-      `Changes of users and roles after revision ${formatCount(authenticationRevision)} may be missing.${isOpen}`,
-    usersWithoutPassword.length > 0 && `These users have lost their passwords: ${usersWithoutPassword.join(', ')}.`,
+      `Changes of users and roles after revision ${formatExact(authenticationRevision)} may be missing.${isOpen}`,
+    usersWithoutPassword.length > 0 &&
+      `These users have lost their passwords: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
     replacedLeaseCount > 0 &&
-      `The TTL of ${formatCount(replacedLeaseCount)} ${pluralizeNoun(replacedLeaseCount, 'lease')} is lost, and is now ${REPLACED_LEASE_TTL_SECONDS} s.`,
+      `The TTL of ${countNoun(replacedLeaseCount, 'lease')} is lost, and is now ${REPLACED_LEASE_TTL_SECONDS} s.`,
   ].filter((line) => line !== false);
 }

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
@@ -65,6 +65,7 @@ use that instead: raft log verify says how.`;
     const { listReportLines, renderSalvage } = await import('../../cli/log/salvage-lines.ts');
     let bar: ProgressBar | undefined;
     const beginPhase = (label: string) => {
+      bar?.clear();
       bar = new ProgressBar(label, formatMibPerSecond);
       return bar.update;
     };
@@ -72,14 +73,20 @@ use that instead: raft log verify says how.`;
       bar?.clear(),
     );
     const lines = [...listReportLines(report, names)];
-    await writeFileAtomic(names.report, [lines.map(formatJsonLine).join('')], { mode: 0o600 }).catch(
-      (cause: unknown) => {
-        throw createWriteError(names.report, cause);
-      },
-    );
+    await writeReport(names.report, lines, output);
     if (this.jsonEnabled()) for (const line of lines) await this.writeResult(line, () => '');
-    else this.print(renderSalvage(report, names));
+    else this.print(this.rewriteSuggestedCommands(renderSalvage(report, names)));
   }
+}
+
+/** Removes the backup if an error or a signal prevents its report, because it would pass for a complete one. */
+async function writeReport(path: string, lines: readonly object[], backup: string): Promise<void> {
+  const removeBackup = () => rmSync(backup, { force: true });
+  process.once('exit', removeBackup);
+  await writeFileAtomic(path, [lines.map(formatJsonLine).join('')], { mode: 0o600 }).catch((cause: unknown) => {
+    throw createWriteError(path, cause);
+  });
+  process.off('exit', removeBackup);
 }
 
 /** Checks the outputs first, because reading a large database takes minutes. */

@@ -3,11 +3,13 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { listDirectory } from '../source/foreign/server-files.ts';
+import { listDirectory, runFileParser } from '../source/foreign/server-files.ts';
+import { detectStateFormat } from '../source/foreign/state-file.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { locateAnyLog } from '../source/locate-any.ts';
-import { createUnreadableLogError } from '../source/read-error.ts';
+import { hasEtcdRecords } from '../systems/etcd/detect-records.ts';
 import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
 
 const SNAP_DIRECTORIES = ['member/snap', 'snap', '.'];
@@ -22,14 +24,14 @@ export interface Remains {
   readonly log: LogLocation | undefined;
 }
 
-/** `name` is what messages call `path`. Errors: `no-such-file`, `unsupported`, `not-permitted`. */
+/** `name` is what messages call `path`. Errors: `no-such-file`, `damaged`, `unsupported`, `not-permitted`. */
 export async function findRemains(path: string, name: string): Promise<Remains> {
-  const stats = await stat(path).catch((error: unknown) => Promise.reject(createUnreadableLogError(name, error)));
+  const stats = await stat(path).catch((error: unknown) => Promise.reject(createReadError(name, error)));
   const found = await locateAnyLog(path).catch((error: unknown) =>
     toRaftError(error).code === 'not-permitted' ? Promise.reject(error) : undefined,
   );
   const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
-  if (!stats.isDirectory()) return { databases: log ? [] : [{ path, name, isLog: false }], log };
+  if (!stats.isDirectory()) return { databases: log ? [] : [await requireDatabase(path, name)], log };
   const databases: SourceFile[] = [];
   for (const directory of SNAP_DIRECTORIES.map((each) => join(path, each))) {
     const names = (await listDirectory(directory)).filter((each) => DATABASE_NAME_PATTERN.test(each));
@@ -41,5 +43,13 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
     throw new RaftError('no-such-file', `${name} has neither member/snap/db nor member/wal of etcd.`);
   throw new RaftError('unsupported', `${name} is not data of etcd. Only that can be salvaged.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}   # says what to do about damage`],
+  });
+}
+
+async function requireDatabase(path: string, name: string): Promise<SourceFile> {
+  const isEtcd = (await detectStateFormat(path))?.system === 'etcd' || (await runFileParser(path, hasEtcdRecords));
+  if (isEtcd) return { path, name, isLog: false };
+  throw new RaftError('damaged', `${name} is not a database or backup of etcd, or no key is left in it.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}   # says what it is`],
   });
 }

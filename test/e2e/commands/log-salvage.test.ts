@@ -1,0 +1,76 @@
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
+
+const BACKUP = fixturePath('etcd/backup.db');
+
+/** Returns a directory with `data`, a member whose database has lost both meta pages. */
+function createWreck(): string {
+  const cwd = temporaryDirectory();
+  cpSync(fixturePath('etcd/kubernetes'), join(cwd, 'data'), { recursive: true });
+  const database = join(cwd, 'data/member/snap/db');
+  writeFileSync(database, readFileSync(database).fill(0, 0, 8_192));
+  return cwd;
+}
+
+function readTree(directory: string) {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => {
+    const stats = statSync(join(directory, name));
+    return [name, stats.mtimeMs, stats.isFile() && readFileSync(join(directory, name), 'base64')];
+  });
+}
+
+it('writes a backup and its report, and leaves its input unchanged', async () => {
+  const cwd = createWreck();
+  const before = readTree(join(cwd, 'data'));
+  const args = ['--backup', BACKUP, 'data', '--json', './data/', '-o', 'out.db'];
+  const { stdout } = await raft(['log', 'salvage', ...args], { cwd });
+  expect(JSON.parse(stdout)).toMatchObject({ revision: 36, complete: true, keys: { certain: 16 } });
+  expect(readFileSync(join(cwd, 'out.db.report.ndjson'), 'utf8')).toBe(stdout);
+  expect((await raft(['log', 'verify', 'out.db'], { cwd })).code).toBe(0);
+  expect(readTree(join(cwd, 'data'))).toEqual(before);
+});
+
+it('is proposed for a database whose first pages are lost', async () => {
+  const stdout = expect.stringContaining('raft log salvage data --output rescued.db');
+  expect(await raft(['log', 'verify', 'data/member/snap/db'], { cwd: createWreck() })).toMatchObject({
+    code: 65,
+    stdout,
+  });
+});
+
+it.each([
+  ['an output inside its input', ['data', '-o', 'data/out.db'], 2, 'must stay as it is'],
+  ['an output that exists', ['data', '-o', 'data/member/snap/db'], 73, 'already exists'],
+  [
+    'a backup of another program',
+    ['data', '--backup', fixturePath('consul/raft/raft.db'), '-o', 'out.db'],
+    65,
+    'not a',
+  ],
+  ['a cut gzip file', ['-', '-o', 'out.db'], 65, 'its end is missing'],
+])('refuses %s', async (_, args, code, text) => {
+  const cwd = createWreck();
+  const before = readTree(cwd);
+  const input = gzipSync(readFileSync(BACKUP)).subarray(0, 2_000);
+  const stderr = expect.stringContaining(text);
+  expect(await raft(['log', 'salvage', ...args], { cwd, input })).toMatchObject({ code, stderr });
+  expect(readTree(cwd)).toEqual(before);
+});
+
+it('leaves nothing on a full disk', async () => {
+  const cwd = temporaryDirectory();
+  const { stderr } = await raft(['log', 'salvage', BACKUP, '-o', 'out.db'], { cwd, fileBlocksMax: 8 });
+  expect([stderr, readdirSync(cwd)]).toEqual([expect.stringContaining('Could not write out.db'), []]);
+});
+
+it('leaves no backup without its report', async () => {
+  const cwd = temporaryDirectory();
+  // A name has at most 255 bytes, which is enough only for the backup.
+  const { stderr } = await raft(['log', 'salvage', BACKUP, '-o', 'x'.repeat(235)], { cwd });
+  expect([stderr, readdirSync(cwd)]).toEqual([expect.stringContaining('.report.ndjson: name too long'), []]);
+});
