@@ -50,7 +50,7 @@ export class LogSurvey {
   readonly #puts = new Map<string, readonly [first: bigint, last: bigint]>();
   readonly #compactions: Pairing[] = [];
   readonly #comparedKeys = new Set<BinaryKey>();
-  readonly #comparedRanges: KeyRange[] = [];
+  readonly #comparedRanges = new Map<string, KeyRange>();
   readonly #keysWithKeptValue = new Set<BinaryKey>();
 
   constructor(first: bigint) {
@@ -72,7 +72,7 @@ export class LogSurvey {
       } else if (step.type === 'transaction')
         for (const { target, key, end } of step.compare) {
           if (target === 'value' && end === '') this.#comparedKeys.add(key);
-          else if (target === 'value') this.#comparedRanges.push({ key, end });
+          else if (target === 'value') this.#comparedRanges.set(JSON.stringify([key, end]), { key, end });
         }
     }
   }
@@ -83,7 +83,7 @@ export class LogSurvey {
   }
 
   comparesValue(key: BinaryKey): boolean {
-    return this.#comparedKeys.has(key) || this.#comparedRanges.some((range) => isKeyInRange(key, range));
+    return this.#comparedKeys.has(key) || [...this.#comparedRanges.values()].some((range) => isKeyInRange(key, range));
   }
 
   /** Returns the revision of the last compaction before a moment, or 0. */
