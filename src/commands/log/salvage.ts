@@ -83,7 +83,10 @@ use that instead: raft log verify says how.`;
 async function writeReport(path: string, lines: readonly object[], backup: string): Promise<void> {
   const removeBackup = () => rmSync(backup, { force: true });
   process.once('exit', removeBackup);
-  await writeFileAtomic(path, [lines.map(formatJsonLine).join('')], { mode: 0o600 }).catch((cause: unknown) => {
+  // Millions of lines are too long for one string.
+  const chunks: string[] = [];
+  for (const [i, line] of lines.entries()) chunks.push((i % 1024 === 0 ? '' : chunks.pop()) + formatJsonLine(line));
+  await writeFileAtomic(path, chunks, { mode: 0o600 }).catch((cause: unknown) => {
     throw createWriteError(path, cause);
   });
   process.off('exit', removeBackup);
