@@ -91,7 +91,13 @@ function findLastChanges({ changes }: Truth, revision: number): ReadonlyMap<stri
 function claimsAll(report: SalvageReport): boolean {
   const { doubtfulKeys, lostRanges, usersWithoutPassword, contradictedLogs, authentication } = report;
   const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
-  const problems = [...doubtfulKeys, ...lostRanges, ...usersWithoutPassword, ...contradictedLogs];
+  const problems = [
+    ...doubtfulKeys,
+    ...lostRanges,
+    ...usersWithoutPassword,
+    ...contradictedLogs,
+    ...report.damagedBackups,
+  ];
   return hasAllUsers && problems.length + report.replacedLeaseCount === 0;
 }
 
@@ -117,7 +123,7 @@ async function compareKeys(truth: Truth, report: SalvageReport, keys: Map<string
 
 /** The report only counts these keys. */
 async function listExposedKeys(inputs: readonly Remains[]): Promise<ReadonlySet<string>> {
-  using values = new ValueReader();
+  const values = new ValueReader();
   const { keys, holes } = await gatherFindings(inputs, { values, onProgress: () => {} });
   return new Set([...keys].filter(([, { exposedFrom }]) => hasGap(holes, exposedFrom)).map(([key]) => key));
 }

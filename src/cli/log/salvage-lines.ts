@@ -84,7 +84,8 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
 function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
   const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
   const problemCount = doubtfulKeys.length + lostRanges.length + report.usersWithoutPassword.length;
-  return hasAllUsers && problemCount + report.replacedLeaseCount + report.contradictedLogs.length === 0;
+  const badFileCount = report.contradictedLogs.length + report.damagedBackups.length;
+  return hasAllUsers && problemCount + report.replacedLeaseCount + badFileCount === 0;
 }
 
 /** Never rounds, because revisions and the number of saved keys must be exact. */
@@ -112,11 +113,16 @@ function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
 
 function listWarnings(report: SalvageReport): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
-  const { replacedLeaseCount, uncommittedCount, contradictedLogs } = report;
+  const { replacedLeaseCount, uncommittedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
   const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => formatExact(each ?? 0));
   const places = lostRanges.length > 1 ? `, in ${formatExact(lostRanges.length)} places` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
   return [
+    ...damagedBackups.map(
+      (name) => `The SHA-256 of ${name} is wrong, so any value that only this file has may be damaged.`,
+    ),
+    uncheckedCount > 0 &&
+      `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so damage inside may go unnoticed.`,
     lostRanges.length > 0 &&
       `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys may be missing whose names are not known.`,
     `Writes after revision ${formatExact(revision)} may be missing: the files cannot show whether there were any.`,

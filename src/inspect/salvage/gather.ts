@@ -1,10 +1,9 @@
 // Joins the databases, backups and logs of a broken etcd into one verdict about each key.
 
-import { getHeapStatistics } from 'node:v8';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
-import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
+import { createChangedFileError, throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { LogFile } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { parseMemberAttributes } from '../systems/etcd/describe-entry.ts';
@@ -32,7 +31,7 @@ import { UnplacedWrites } from '../systems/etcd/salvage/unplaced-writes.ts';
 import type { ForeignMember } from '../systems/foreign-entry.ts';
 import type { Remains } from './find-remains.ts';
 import { type LogPart, type SurveyedLog, surveyLog, visitPart } from './read-logs.ts';
-import { createChangedFileError, type ValueReader } from './value-reader.ts';
+import type { ValueReader } from './value-reader.ts';
 
 export interface Findings extends Verdicts, LastSettings {
   /** The first revision that no key has. Values from the log whose revisions are unknown have those before it. */
@@ -42,6 +41,8 @@ export interface Findings extends Verdicts, LastSettings {
   readonly isKubernetes: boolean;
   /** The logs that are ignored, because the databases contradict them. */
   readonly contradictedLogs: readonly string[];
+  /** The backups whose SHA-256 is wrong. */
+  readonly damagedBackups: readonly string[];
   readonly uncommittedCount: number;
 }
 
@@ -68,7 +69,7 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     .sort((a, b) => b.scheduledCompaction - a.scheduledCompaction || Number(b.index - a.index));
   const { evidence, replayed, parts } = await replayLogs(allParts, files, roots, tools);
   const verdicts = judgeKeys(evidence, Math.max(1, ...evidence.map(({ lastRevision }) => lastRevision)));
-  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed, roots }, tools);
+  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed }, roots[0]?.index ?? 0n, tools);
   if (verdicts.keys.size === 0)
     throw new RaftError('damaged', 'No key of etcd is left in these files.', {
       suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
@@ -89,6 +90,7 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     contradictedLogs: [
       ...new Set(allParts.filter((part) => !parts.includes(part)).map(({ location }) => location.path)),
     ],
+    damagedBackups: files.filter(({ file }) => file.hasWrongHash).map(({ file }) => file.name),
     uncommittedCount: Math.max(0, ...logs.map(({ uncommittedCount }) => uncommittedCount)),
   };
 }
@@ -102,8 +104,7 @@ async function scanFile(source: SourceFile, onProgress: OnProgress): Promise<Sca
     doneBytes = Math.max(doneBytes, step.value.position);
     onProgress(doneBytes, before.bytes);
     // Judging the records needs about as much memory again, and has no checks of its own.
-    const heap = getHeapStatistics();
-    throwIfHeapIsFull({ ...heap, used_heap_size: 2 * heap.used_heap_size });
+    throwIfHeapIsFull(2);
     step = steps.next(await file.read(step.value.position, step.value.length));
   }
   if (await file.hasChangedSince(before)) throw createChangedFileError(source.name);
@@ -198,20 +199,17 @@ async function replayLogs(
 async function addUnplacedWrites(
   verdicts: Verdicts,
   parts: readonly LogPart[],
-  known: {
-    readonly evidence: readonly Evidence[];
-    readonly replayed: readonly Replayed[];
-    readonly roots: readonly SavedSettings[];
-  },
+  { evidence, replayed }: { readonly evidence: readonly Evidence[]; readonly replayed: readonly Replayed[] },
+  appliedIndex: bigint,
   { onProgress }: Tools,
 ): Promise<number> {
-  const { evidence, replayed, roots } = known;
-  const lastIndex = [...parts.map(({ survey }) => survey.last), roots[0]?.index ?? 0n].reduce(maxBigInt);
+  const copies = parts.length === 0 ? [] : mergeCopies(evidence);
+  const lastIndex = parts.map(({ survey }) => survey.last).reduce(maxBigInt, appliedIndex);
   let nextRevision = verdicts.revision + 1;
   let doneThrough = 0n;
   for (const part of parts) {
     const { survey } = part;
-    const pairings = survey.pairWith(mergeCopies(evidence));
+    const pairings = survey.pairWith(copies);
     checkValues(verdicts, part, pairings);
     const replay = replayed.find(({ from, to }) => from.index <= survey.last && survey.last <= to.index);
     if (survey.last <= doneThrough || replay !== undefined) continue;

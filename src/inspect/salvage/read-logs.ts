@@ -1,5 +1,6 @@
 // Reads the committed entries of a member's log for a salvage, split at the damage in it.
 
+import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { readForeignBatches } from '../source/foreign/read.ts';
 import { ForeignScan } from '../source/foreign/scan.ts';
 import type { LogLocation } from '../source/locate.ts';
@@ -91,10 +92,12 @@ async function visitEntries(
     location.segments.map((segment) => [segment, { path: segment.path, name: segment.path, isLog: true }]),
   );
   const progress = await createLogProgress(location, onProgress);
-  for await (const batch of readForeignBatches(location))
+  for await (const batch of readForeignBatches(location)) {
+    throwIfHeapIsFull();
     for (const { segment, item } of batch) {
       const file = files.get(segment);
       progress({ segment, item });
       if (item.type === 'entry' && item.isOverwritten !== true && file !== undefined) onEntry(item.frame, file);
     }
+  }
 }

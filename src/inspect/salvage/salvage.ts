@@ -15,7 +15,6 @@ import { toKeyBytes } from '../systems/etcd/request.ts';
 import { encodeRecord, layOutBuckets, REPLACED_LEASE_TTL_SECONDS } from '../systems/etcd/salvage/backup.ts';
 import type { Doubt, KeyVerdict } from '../systems/etcd/salvage/evidence.ts';
 import { getRevision, hasGap } from '../systems/etcd/salvage/positions.ts';
-import type { ForeignMember } from '../systems/foreign-entry.ts';
 import { formatObjectName, parseObjectKey } from '../undelete/object-key.ts';
 import type { Remains } from './find-remains.ts';
 import { type Findings, gatherFindings } from './gather.ts';
@@ -47,11 +46,14 @@ export interface DoubtfulKey {
   readonly offset: number;
 }
 
-export interface SalvageReport extends Pick<Findings, 'revision' | 'contradictedLogs' | 'uncommittedCount'> {
+export interface SalvageReport
+  extends Pick<Findings, 'revision' | 'members' | 'contradictedLogs' | 'damagedBackups' | 'uncommittedCount'> {
   /** Keys that nothing up to `revision` can have changed. */
   readonly certainCount: number;
   /** Intact keys that a lost revision may have changed or deleted. */
   readonly exposedCount: number;
+  /** How many certain or exposed keys have a value that neither a checksum nor a second file confirms. */
+  readonly uncheckedCount: number;
   readonly doubtfulKeys: readonly DoubtfulKey[];
   /** The revisions whose changes are lost, all or some. Both ends are included. */
   readonly lostRanges: readonly { readonly first: number; readonly last: number }[];
@@ -61,13 +63,12 @@ export interface SalvageReport extends Pick<Findings, 'revision' | 'contradicted
   readonly usersWithoutPassword: readonly string[];
   /** How many leases were lost and have been made again. */
   readonly replacedLeaseCount: number;
-  readonly members: readonly ForeignMember[];
 }
 
 /** Errors: those of `gatherFindings`, and of writing a new file. */
 export async function salvage(inputs: readonly Remains[], options: SalvageOptions): Promise<SalvageReport> {
   const { output, dropsDoubtful, beginPhase = () => () => {} } = options;
-  using values = new ValueReader();
+  const values = new ValueReader();
   const findings = await gatherFindings(inputs, { values, onProgress: beginPhase('Reading') });
   const verdicts = [...findings.keys.values()].filter(({ exists }) => exists);
   verdicts.sort((a, b) => compareBigInts(a.record.position, b.record.position));
@@ -100,11 +101,14 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
     const doubts = unreadable.has(verdict) ? [...verdict.doubts, 'unreadable' as const] : verdict.doubts;
     return { ...describeKey(verdict, findings), doubts, kept: !unreadable.has(verdict) && !isDropped(verdict) };
   });
-  const exposedCount = verdicts.filter((each) => !isDoubtful(each) && hasGap(findings.holes, each.exposedFrom)).length;
+  const intact = verdicts.filter((verdict) => !isDoubtful(verdict));
+  const exposedCount = intact.filter(({ exposedFrom }) => hasGap(findings.holes, exposedFrom)).length;
   return {
     ...summarize(findings),
-    certainCount: verdicts.length - doubtfulKeys.length - exposedCount,
+    certainCount: intact.length - exposedCount,
     exposedCount,
+    uncheckedCount: intact.filter(({ record, isInSeveralFiles }) => record.quality === 'plain' && !isInSeveralFiles)
+      .length,
     doubtfulKeys,
     replacedLeaseCount: leases.size - findings.leases.size,
   };
@@ -125,6 +129,7 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
     usersWithoutPassword: accounts?.usersWithoutPassword ?? [],
     members: findings.members,
     contradictedLogs: findings.contradictedLogs,
+    damagedBackups: findings.damagedBackups,
     uncommittedCount: findings.uncommittedCount,
   } as const;
 }

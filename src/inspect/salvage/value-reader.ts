@@ -1,14 +1,11 @@
-import { closeSync, openSync, readSync } from 'node:fs';
-import { RaftError } from '../../lib/errors.ts';
 import { crc32 } from '../../logfmt/crc.ts';
-import { createUnreadableLogError } from '../source/read-error.ts';
+import { createChangedFileError, readRange } from '../source/foreign/bounded-memory.ts';
 import { ETCD_LOG_FORMAT } from '../systems/etcd/format.ts';
 import { decodeEtcdRequest, listSteps, type Put } from '../systems/etcd/request.ts';
 import type { RecordCopy, SourceFile } from '../systems/etcd/salvage/evidence.ts';
 
 /** Reads the values of records from their files. It blocks, because a million awaited reads would take a minute. */
 export class ValueReader {
-  readonly #descriptors = new Map<string, number>();
   /** The last entry that was read. A transaction has the values of several records in a row. */
   #entry: { readonly file: SourceFile; readonly offset: number; readonly puts: readonly Put[] } | undefined;
 
@@ -16,41 +13,18 @@ export class ValueReader {
   readonly readValue = (record: RecordCopy): Uint8Array => {
     const candidates = record.file.isLog
       ? this.#readPuts(record).flatMap(({ key, value }) => (key === record.key ? [value] : []))
-      : [this.#read(record)];
+      : [readRange(record.file.path, record.offset, record.bytes)];
     const value = candidates.find((each) => (crc32(each) | 0) === record.valueCrc);
     if (value === undefined) throw createChangedFileError(record.file.name);
     return value;
   };
 
-  [Symbol.dispose](): void {
-    for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
-  }
-
-  #readPuts(record: RecordCopy): readonly Put[] {
-    const { file, offset } = record;
+  #readPuts({ file, offset, bytes }: RecordCopy): readonly Put[] {
     if (this.#entry?.file.path === file.path && this.#entry.offset === offset) return this.#entry.puts;
-    const entry = ETCD_LOG_FORMAT.decodeEntry(this.#read(record), offset);
+    const entry = ETCD_LOG_FORMAT.decodeEntry(readRange(file.path, offset, bytes), offset);
     const request = entry && decodeEtcdRequest(entry.command);
     const puts = (request ? listSteps(request.operation) : []).filter((step) => step.type === 'put');
     this.#entry = { file, offset, puts };
     return puts;
   }
-
-  #read({ file, offset, bytes }: RecordCopy): Uint8Array {
-    try {
-      const descriptor = this.#descriptors.get(file.path) ?? openSync(file.path, 'r');
-      this.#descriptors.set(file.path, descriptor);
-      const buffer = new Uint8Array(bytes);
-      readSync(descriptor, buffer, 0, bytes, offset);
-      return buffer;
-    } catch (error) {
-      throw createUnreadableLogError(file.name, error);
-    }
-  }
-}
-
-export function createChangedFileError(name: string): RaftError {
-  return new RaftError('damaged', `${name} changed while it was read.`, {
-    suggestions: ['Stop etcd, or use a copy. If etcd still serves, this is better: etcdctl snapshot save FILE'],
-  });
 }

@@ -35,6 +35,29 @@ it('writes a backup and its report, and leaves its input unchanged', async () =>
   expect(readTree(join(cwd, 'data'))).toEqual(before);
 });
 
+it('trusts a value in a backup whose hash is wrong only if another file has it', async () => {
+  const cwd = createWreck();
+  const bytes = readFileSync(BACKUP);
+  writeFileSync(join(cwd, 'plain.db'), bytes.subarray(0, -32));
+  const changed = bytes.toString('latin1').replace(/(won\/4.{1,16}by the next )leader/gs, '$1reader');
+  writeFileSync(join(cwd, 'bad.db'), changed, 'latin1');
+  const run = async (...args: string[]) => (await raft(['log', 'salvage', ...args], { cwd })).stdout;
+  const alone = await run('bad.db', '-o', '1.db');
+  expect(alone).toMatch(/^No key is certain.*\nThe SHA-256 of bad.db is wrong/s);
+  expect(alone).not.toContain('is complete');
+  expect(await run('bad.db', 'data', '-o', '2.db')).toMatch(/^16 keys are certain/);
+  await run('bad.db', 'plain.db', '-o', '3.db');
+  expect(readFileSync(join(cwd, '3.db')).includes('next reader')).toBe(false);
+});
+
+it('says how many values nothing confirms', async () => {
+  const cwd = temporaryDirectory();
+  for (const name of ['a.db', 'b.db']) writeFileSync(join(cwd, name), readFileSync(BACKUP).subarray(0, -32));
+  const run = async (...args: string[]) => (await raft(['log', 'salvage', ...args], { cwd })).stdout;
+  expect(await run('a.db', '-o', '1.db')).toMatch(/\d+ values have no checksum/);
+  expect(await run('a.db', 'b.db', '-o', '2.db')).not.toContain('no checksum');
+});
+
 it('is proposed for a database whose first pages are lost', async () => {
   const stdout = expect.stringContaining('raft log salvage data --output rescued.db');
   expect(await raft(['log', 'verify', 'data/member/snap/db'], { cwd: createWreck() })).toMatchObject({

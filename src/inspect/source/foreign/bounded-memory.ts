@@ -1,26 +1,29 @@
 // Lets a replay run on files that are larger than memory.
 
 import { closeSync, openSync, readSync } from 'node:fs';
-import { getHeapStatistics, type HeapInfo } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
+import { sum } from '../../../lib/math.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { RereadValue } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import { createUnreadableLogError } from '../read-error.ts';
 
-/** The rest of the heap is for what a command allocates between two checks, such as a map that doubles. */
-const USED_HEAP_SHARE_MAX = 0.8;
+/** V8 gives up at about 80 % of the old space, and a command allocates more between two checks. */
+const USED_HEAP_SHARE_MAX = 0.7;
 
-/** Throws `too-large` shortly before Node.js would crash with "heap out of memory". */
-export function throwIfHeapIsFull(
-  heap: Pick<HeapInfo, 'used_heap_size' | 'heap_size_limit'> = getHeapStatistics(),
-): void {
-  const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = heap;
-  if (usedBytes < USED_HEAP_SHARE_MAX * limitBytes) return;
-  const megabytes = Math.round(limitBytes / 2 ** 20);
+/** Throws `too-large` shortly before Node.js would crash with "heap out of memory", if the heap grew by `growthFactor`. */
+export function throwIfHeapIsFull(growthFactor = 1): void {
+  // V8 reports only a limit that includes the young space. That is a small part of it, unless this option is set.
+  const options = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const option = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(options)?.[1]);
+  const megabytes = option || Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
+  const oldSpaces = getHeapSpaceStatistics().filter((space) => space.space_name !== 'new_space');
+  const usedBytes = sum(oldSpaces.map((space) => space.space_used_size));
+  if (growthFactor * usedBytes < USED_HEAP_SHARE_MAX * megabytes * 2 ** 20) return;
   throw new RaftError('too-large', `The keys need more than the ${megabytes} MB of memory that Node.js allows.`, {
     suggestions: [`Allow more: export NODE_OPTIONS=--max-old-space-size=${2 * megabytes}`],
   });
@@ -49,13 +52,17 @@ export function createEntryRereader(path: string, format: ForeignFormat, { offse
 
 function requireUnchanged(path: string, value: Uint8Array, crc: number): Uint8Array {
   if (crc32(value) === crc) return value;
-  throw new RaftError('damaged', `${path} changed while it was being read.`, {
+  throw createChangedFileError(path);
+}
+
+export function createChangedFileError(name: string): RaftError {
+  return new RaftError('damaged', `${name} changed while it was being read.`, {
     suggestions: ['If etcd is running, use a copy, or etcdctl snapshot save.'],
   });
 }
 
 /** The read is synchronous, because a replay and a condition use values without waiting. */
-function readRange(path: string, position: number, length: number): Uint8Array {
+export function readRange(path: string, position: number, length: number): Uint8Array {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(path, 'r');

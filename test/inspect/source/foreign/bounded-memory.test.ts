@@ -77,9 +77,11 @@ describe('a state with more values than the cache holds', () => {
     expect(reread.mock.calls).toEqual([[10, value.length, expect.any(Number)]]);
   });
 
-  it('is refused before the heap is full', () => {
-    expect(() => throwIfHeapIsFull({ used_heap_size: 2 ** 29, heap_size_limit: 2 ** 30 })).not.toThrow();
-    expect(() => throwIfHeapIsFull({ used_heap_size: 2 ** 30 - 1, heap_size_limit: 2 ** 30 })).toThrow('1024 MB');
+  it('is refused before the old space is full, whatever the size of the young space', () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(() => throwIfHeapIsFull()).not.toThrow();
+    vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=4096 --max_old_space_size=8');
+    expect(() => throwIfHeapIsFull()).toThrow('the 8 MB');
   });
 });
 

@@ -42,6 +42,8 @@ export interface SourceFile {
   readonly path: string;
   readonly name: string;
   readonly isLog: boolean;
+  /** Whether it is a backup that has changed since it was saved. Any of its values may be the damaged one. */
+  readonly hasWrongHash?: boolean;
 }
 
 /** What one database, backup or replay contributes. */
@@ -64,6 +66,7 @@ export interface KeyVerdict {
   readonly doubts: readonly Doubt[];
   /** A lost change from this position on may have been one of this key. */
   readonly exposedFrom: Position;
+  readonly isInSeveralFiles?: boolean;
 }
 
 export interface Verdicts {
@@ -129,14 +132,13 @@ export function isSameChange(a: RecordCopy, b: RecordCopy): boolean {
   );
 }
 
-/** Chooses the copy of the best quality and, among those, one of the majority. */
+/** Chooses the copy of the best quality and, among those, one of the majority. A damaged backup loses a tie. */
 function chooseCopy(group: readonly RecordCopy[]): RecordCopy {
-  const rank = (copy: RecordCopy) => QUALITIES.indexOf(copy.quality) * group.length + countAgreeing(copy, group);
+  const countAgreeing = (copy: RecordCopy) =>
+    group.filter((other) => other.quality === copy.quality && isSameChange(copy, other)).length;
+  const rank = (copy: RecordCopy) =>
+    QUALITIES.indexOf(copy.quality) * group.length + countAgreeing(copy) - (copy.file.hasWrongHash ? 0.5 : 0);
   return group.reduce((best, copy) => (rank(copy) > rank(best) ? copy : best));
-}
-
-function countAgreeing(copy: RecordCopy, group: readonly RecordCopy[]): number {
-  return group.filter((other) => other.quality === copy.quality && isSameChange(copy, other)).length;
 }
 
 class Judge {
@@ -175,13 +177,15 @@ class Judge {
     const mayBeDeleted = hasGap(this.#blindSpans, liveEnd, this.#compactionEnd);
     const wasCompacted = this.#countStretchesAt(record.position) > group.length;
     if (wasCompacted && mayBeDeleted && !mayBeReplaced) return gone;
-    const isDisputed = record.quality === 'plain' && 2 * countAgreeing(record, group) <= group.filter(isSound).length;
+    const twins = group.filter((copy) => isSound(copy) && isSameChange(copy, record));
+    const isDisputed = 2 * twins.length <= group.filter(isSound).length || twins.every(({ file }) => file.hasWrongHash);
     const doubts = [
       ...(mayBeDeleted || wasCompacted ? ['deleted' as const] : []),
       ...(mayBeReplaced ? ['outdated' as const] : []),
-      ...(record.quality === 'suspect' || isDisputed ? ['unconfirmed' as const] : []),
+      ...(record.quality === 'suspect' || (record.quality === 'plain' && isDisputed) ? ['unconfirmed' as const] : []),
     ];
-    return { record, exists: true, doubts: doubts.length === 0 ? NO_DOUBTS : doubts, exposedFrom };
+    const isInSeveralFiles = twins.some(({ file }) => file.path !== record.file.path);
+    return { record, exists: true, doubts: doubts.length === 0 ? NO_DOUBTS : doubts, exposedFrom, isInSeveralFiles };
   }
 
   #countStretchesAt(position: Position): number {

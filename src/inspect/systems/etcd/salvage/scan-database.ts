@@ -12,6 +12,8 @@ import { type KeyLeaf, LeafCollector } from './leaves.ts';
 import { decodePosition, getRevision, isAdjacent, type Position, toPosition } from './positions.ts';
 import { type Root, readNewestRoots } from './roots.ts';
 
+const SHA256_BYTES = 32;
+
 /** A deeper tree has a cycle. */
 const TREE_DEPTH_MAX = 16;
 
@@ -32,10 +34,11 @@ interface KeyBranch {
   readonly children: readonly { readonly first: Position | undefined; readonly pageId: number }[];
 }
 
-export function* scanDatabase(file: SourceFile, fileBytes: number): ReadSteps<ScannedDatabase> {
+export function* scanDatabase(source: SourceFile, fileBytes: number): ReadSteps<ScannedDatabase> {
   const meta = yield* readBoltMeta();
   const pageSize = meta?.pageSize ?? (yield* guessPageSize());
   const hasValidHash = yield* hasBackupHash(fileBytes);
+  const file = { ...source, hasWrongHash: !hasValidHash && fileBytes % pageSize === SHA256_BYTES };
   const leaves = new LeafCollector(file, hasValidHash);
   const tree = new KeyPages();
   const rootIds: number[] = [];
