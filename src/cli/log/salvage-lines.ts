@@ -29,7 +29,7 @@ export interface SalvageNames {
   readonly inputs: string;
 }
 
-/** Lists the lines of the report file: the summary, the lost ranges, and the doubtful keys. */
+/** Lists the lines of the report file: the summary, the lost ranges, and each key that is not certain. */
 export function* listReportLines(report: SalvageReport, names: SalvageNames): Generator<object> {
   const { revision, certainCount, exposedCount, lostRanges, doubtfulKeys } = report;
   yield {
@@ -46,7 +46,9 @@ export function* listReportLines(report: SalvageReport, names: SalvageNames): Ge
       .join('\n'),
   };
   for (const range of lostRanges) yield { type: 'lost-revisions', ...range };
+  if (report.detachedLogs.length > 0) yield { type: 'lost-revisions', first: revision + 1, last: null };
   for (const key of doubtfulKeys) yield { type: 'key', ...key };
+  for (const key of report.listExposedKeys()) yield { type: 'exposed-key', ...key };
 }
 
 export function renderSalvage(report: SalvageReport, names: SalvageNames): string {
@@ -59,7 +61,8 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
     certainCount === 0 ? 'No key is certain.' : `${countNoun(certainCount, 'key is', 'keys are')} certain.`,
     exposedCount > 0 &&
       `${countNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
-    doubts.length > 0 && `${doubts.join(', ')}: see ${names.report}.`,
+    doubts.length > 0 && `${doubts.join(', ')}.`,
+    doubts.length + exposedCount > 0 && `See ${names.report}.`,
     isComplete(report) && `The backup is complete up to revision ${formatExact(revision)}.`,
   ];
   const mayBeDeleted = doubtfulKeys.filter(
@@ -84,7 +87,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
 function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
   const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
   const problemCount = doubtfulKeys.length + lostRanges.length + report.usersWithoutPassword.length;
-  const badFileCount = report.contradictedLogs.length + report.damagedBackups.length;
+  const badFileCount = report.contradictedLogs.length + report.detachedLogs.length + report.damagedBackups.length;
   return hasAllUsers && problemCount + report.replacedLeaseCount + badFileCount === 0;
 }
 
@@ -125,7 +128,11 @@ function listWarnings(report: SalvageReport): readonly string[] {
       `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so damage inside may go unnoticed.`,
     lostRanges.length > 0 &&
       `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys may be missing whose names are not known.`,
-    `Writes after revision ${formatExact(revision)} may be missing: the files cannot show whether there were any.`,
+    ...report.detachedLogs.map(
+      (path) =>
+        `The log in ${path} does not continue any database or backup given. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
+    ),
+    `Writes after revision ${formatExact(revision)} may be missing: lost last writes leave no trace.`,
     uncommittedCount > 0 &&
       `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),

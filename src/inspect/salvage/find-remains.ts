@@ -40,7 +40,9 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   }
   if (log !== undefined || databases.length > 0) return { databases, log };
   if (found === undefined)
-    throw new RaftError('no-such-file', `${name} has neither member/snap/db nor member/wal of etcd.`);
+    throw new RaftError('no-such-file', `${name} has neither member/snap/db nor member/wal of etcd.`, {
+      suggestions: ['If only a backup is left, check and restore that: raft log verify FILE'],
+    });
   throw new RaftError('unsupported', `${name} is not data of etcd. Only that can be salvaged.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}   # says what to do about damage`],
   });

@@ -41,6 +41,8 @@ export interface Findings extends Verdicts, LastSettings {
   readonly isKubernetes: boolean;
   /** The logs that are ignored, because the databases contradict them. */
   readonly contradictedLogs: readonly string[];
+  /** The logs that nothing ties to a database or backup. Any number of writes may be missing before them. */
+  readonly detachedLogs: readonly string[];
   /** The backups whose SHA-256 is wrong. */
   readonly damagedBackups: readonly string[];
   readonly uncommittedCount: number;
@@ -55,12 +57,15 @@ interface Tools {
 export async function gatherFindings(inputs: readonly Remains[], tools: Tools): Promise<Findings> {
   const files: ScannedDatabase[] = [];
   const logs: SurveyedLog[] = [];
+  const logsWithoutDatabase = new Set<LogPart['location']>();
   for (const { databases, log } of inputs) {
     const ownRoots = files.length;
     for (const database of databases) files.push(await scanFile(database, tools.onProgress));
     const roots = files[ownRoots]?.roots ?? [];
     const applied = { index: roots[0]?.index ?? 0n, members: listMembers(roots) };
-    if (log !== undefined) logs.push(await surveyLog(log, applied, tools.onProgress));
+    if (log === undefined) continue;
+    logs.push(await surveyLog(log, applied, tools.onProgress));
+    if (roots.length === 0) logsWithoutDatabase.add(log);
   }
   throwIfDifferentClusters(files, logs);
   const allParts = logs.flatMap(({ parts }) => parts).sort((a, b) => Number(a.survey.first - b.survey.first));
@@ -69,7 +74,19 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     .sort((a, b) => b.scheduledCompaction - a.scheduledCompaction || Number(b.index - a.index));
   const { evidence, replayed, parts } = await replayLogs(allParts, files, roots, tools);
   const verdicts = judgeKeys(evidence, Math.max(1, ...evidence.map(({ lastRevision }) => lastRevision)));
-  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed }, roots[0]?.index ?? 0n, tools);
+  const contradicted = allParts.filter((part) => !parts.includes(part));
+  const stranger = contradicted.find(({ location }) => logsWithoutDatabase.has(location));
+  if (stranger !== undefined) throw createOtherHistoryError(stranger.location.path, files.at(-1)?.file.name);
+  const detached = [...logsWithoutDatabase].filter((log) =>
+    isDetached(
+      parts.filter(({ location }) => location === log),
+      files,
+      replayed,
+    ),
+  );
+  // A restore restarts the indexes, so a higher one in a file does not show that the file is newer than such a log.
+  const appliedIndex = detached.length > 0 && parts[0]?.survey.first === 1n ? 0n : (roots[0]?.index ?? 0n);
+  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed }, appliedIndex, tools);
   if (verdicts.keys.size === 0)
     throw new RaftError('damaged', 'No key of etcd is left in these files.', {
       suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
@@ -87,9 +104,8 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     saved,
     members: logs.find(({ members }) => members.length > 0)?.members ?? listMembers(roots),
     isKubernetes: files.some(({ isKubernetes }) => isKubernetes),
-    contradictedLogs: [
-      ...new Set(allParts.filter((part) => !parts.includes(part)).map(({ location }) => location.path)),
-    ],
+    contradictedLogs: [...new Set(contradicted.map(({ location }) => location.path))],
+    detachedLogs: detached.map(({ path }) => path),
     damagedBackups: files.filter(({ file }) => file.hasWrongHash).map(({ file }) => file.name),
     uncommittedCount: Math.max(0, ...logs.map(({ uncommittedCount }) => uncommittedCount)),
   };
@@ -118,15 +134,31 @@ function listMembers(roots: readonly SavedSettings[]): readonly ForeignMember[] 
 
 /** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
 function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: readonly SurveyedLog[]): void {
-  const refuse = (one: string | undefined, other: string | undefined) =>
-    createUsageError(`${one} and ${other} are from different clusters, or from both sides of a restore.`, [
-      'Salvage each of them alone.',
-    ]);
   const [log, ...otherLogs] = logs.filter(({ clusterId, parts }) => clusterId !== undefined && parts.length > 0);
   const stranger = otherLogs.find(({ clusterId }) => clusterId !== log?.clusterId);
-  if (stranger !== undefined) throw refuse(log?.parts[0]?.location.path, stranger.parts[0]?.location.path);
+  if (stranger !== undefined)
+    throw createOtherHistoryError(log?.parts[0]?.location.path, stranger.parts[0]?.location.path);
   for (const [i, one] of files.entries())
-    for (const other of files.slice(0, i)) if (!isSameCluster(one, other)) throw refuse(other.file.name, one.file.name);
+    for (const other of files.slice(0, i))
+      if (!isSameCluster(one, other)) throw createOtherHistoryError(other.file.name, one.file.name);
+}
+
+function createOtherHistoryError(one: string | undefined, other: string | undefined): RaftError {
+  return createUsageError(`${one} and ${other} are from different clusters, or from both sides of a restore.`, [
+    'Salvage each of them alone.',
+  ]);
+}
+
+/** Whether no part of a log was replayed or has made records of `files`. A single pair may be a coincidence. */
+function isDetached(
+  parts: readonly LogPart[],
+  files: readonly ScannedDatabase[],
+  replayed: readonly Replayed[],
+): boolean {
+  const isTied = ({ survey }: LogPart) =>
+    replayed.some(({ to }) => survey.continuesFrom(to.index)) ||
+    files.some(({ copies }) => survey.pairWith(copies).length > 1);
+  return parts.length > 0 && !parts.some(isTied);
 }
 
 /** A flipped bit spoils one record, so only several differences in a row show another history. */

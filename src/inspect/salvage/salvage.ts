@@ -47,11 +47,15 @@ export interface DoubtfulKey {
 }
 
 export interface SalvageReport
-  extends Pick<Findings, 'revision' | 'members' | 'contradictedLogs' | 'damagedBackups' | 'uncommittedCount'> {
+  extends Pick<
+    Findings,
+    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommittedCount'
+  > {
   /** Keys that nothing up to `revision` can have changed. */
   readonly certainCount: number;
   /** Intact keys that a lost revision may have changed or deleted. */
   readonly exposedCount: number;
+  listExposedKeys(): Iterable<Omit<DoubtfulKey, 'doubts' | 'kept'>>;
   /** How many certain or exposed keys have a value that neither a checksum nor a second file confirms. */
   readonly uncheckedCount: number;
   readonly doubtfulKeys: readonly DoubtfulKey[];
@@ -102,11 +106,16 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
     return { ...describeKey(verdict, findings), doubts, kept: !unreadable.has(verdict) && !isDropped(verdict) };
   });
   const intact = verdicts.filter((verdict) => !isDoubtful(verdict));
-  const exposedCount = intact.filter(({ exposedFrom }) => hasGap(findings.holes, exposedFrom)).length;
+  const exposed = intact.filter(
+    ({ exposedFrom }) => findings.detachedLogs.length > 0 || hasGap(findings.holes, exposedFrom),
+  );
   return {
     ...summarize(findings),
-    certainCount: intact.length - exposedCount,
-    exposedCount,
+    certainCount: intact.length - exposed.length,
+    exposedCount: exposed.length,
+    *listExposedKeys() {
+      for (const verdict of exposed) yield describeKey(verdict, findings);
+    },
     uncheckedCount: intact.filter(({ record, isInSeveralFiles }) => record.quality === 'plain' && !isInSeveralFiles)
       .length,
     doubtfulKeys,
@@ -125,10 +134,11 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
     revision,
     lostRanges,
     authentication: accounts === undefined ? 'lost' : accounts.permissions.contents.isEnabled ? 'enabled' : 'disabled',
-    authenticationRevision: accountsRevision < revision ? accountsRevision : undefined,
+    authenticationRevision: accountsRevision < revision ? Math.max(1, accountsRevision) : undefined,
     usersWithoutPassword: accounts?.usersWithoutPassword ?? [],
     members: findings.members,
     contradictedLogs: findings.contradictedLogs,
+    detachedLogs: findings.detachedLogs,
     damagedBackups: findings.damagedBackups,
     uncommittedCount: findings.uncommittedCount,
   } as const;

@@ -1,9 +1,10 @@
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { raft } from './runner.ts';
 
 const BACKUP = fixturePath('etcd/backup.db');
@@ -96,4 +97,30 @@ it('leaves no backup without its report', async () => {
   // A name has at most 255 bytes, which is enough only for the backup.
   const { stderr } = await raft(['log', 'salvage', BACKUP, '-o', 'x'.repeat(235)], { cwd });
   expect([stderr, readdirSync(cwd)]).toEqual([expect.stringContaining('.report.ndjson: name too long'), []]);
+});
+
+it('calls no key certain if a restore lies between the backup and the log', async () => {
+  const cwd = temporaryDirectory();
+  await unpackFixture('etcd/ambiguous.tar.br', cwd);
+  rmSync(join(cwd, 'restored/member/snap/db'));
+  for (const backup of ['restored-from.db', 'abandoned.db']) {
+    const args = ['restored', '--backup', backup, '--json', '-o', `from-${backup}`];
+    const { stdout } = await raft(['log', 'salvage', ...args], { cwd });
+    const [summary, ...lines] = stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(summary).toMatchObject({ complete: false, keys: { certain: 0 } });
+    expect(summary.keys.unconfirmed).toBeGreaterThan(0);
+    expect(lines).toContainEqual({ type: 'lost-revisions', first: summary.revision + 1, last: null });
+    expect(lines.filter(({ type }) => type === 'exposed-key')).toHaveLength(summary.keys.exposed);
+  }
+});
+
+it('refuses a backup that contradicts a log whose own database is gone', async () => {
+  const cwd = createWreck();
+  await unpackFixture('etcd/ambiguous.tar.br', cwd);
+  rmSync(join(cwd, 'data/member/snap/db'));
+  const { code, stderr } = await raft(['log', 'salvage', 'data', '--backup', 'abandoned.db', '-o', 'out.db'], { cwd });
+  expect([code, stderr]).toEqual([2, expect.stringContaining('are from different clusters')]);
 });
