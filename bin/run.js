@@ -10,5 +10,7 @@ const environment = { ...process.env };
 process.env.NODE_ENV = 'production';
 process.env.HOME ??= '/';
 process.env.SHELL ??= '/bin/sh';
+const { replaceSharedStreams } = await import('../dist/cli/io/standard-streams.js');
+replaceSharedStreams();
 const { main } = await import('../dist/cli/main.js');
 await main(process.argv.slice(2), { root: new URL('..', import.meta.url), environment });

@@ -16,6 +16,7 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     entryPoints: [
       { in: 'src/index.ts', out: 'index' },
       { in: 'src/cli/main.ts', out: 'cli/main' },
+      { in: 'src/cli/io/standard-streams.ts', out: 'cli/io/standard-streams' },
       ...commands
         .filter((name) => name.endsWith('.ts'))
         .map((name) => ({ in: `src/commands/${name}`, out: `commands/${name.replace(/\.ts$/, '')}` })),
