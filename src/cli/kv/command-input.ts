@@ -3,9 +3,11 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { findClientRejection } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { parseCommandInput } from '../../raft/kv/normalize-command.ts';
 
 const POLL_MS = 100;
+const LINE_FEED = 0x0a;
 
 /** Corrects or rejects user-typed commands before they are sent, if the cluster runs the key-value store. */
 export class CommandValidator {
@@ -32,7 +34,9 @@ export class CommandValidator {
     if (parsed.type === 'blank') return undefined;
     if (parsed.type === 'problem') {
       const { message, suggestions } = parsed;
-      throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${message}.`, { suggestions });
+      const isDocument = /not (valid JSON|UTF-8)$/.test(message) && bytes.includes(LINE_FEED);
+      const problem = isDocument ? `${message} (${describeInvalidJson(bytes)})` : message;
+      throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${problem}.`, { suggestions });
     }
     if (parsed.warning !== undefined && !this.#hasPrintedNote) {
       this.#hasPrintedNote = true;

@@ -2,6 +2,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { findNonUtf8Line } from '../../lib/text/error-place.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
@@ -54,9 +55,10 @@ export async function readValueArgument(argument: string): Promise<string> {
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
   if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
-  throw createUsageError('Standard input is not UTF-8. The key-value store holds text only.', [
-    'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
-  ]);
+  throw createUsageError(
+    `Standard input is not UTF-8, first in line ${findNonUtf8Line(bytes)}. The key-value store holds text only.`,
+    ['Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).'],
+  );
 }
 
 export function requireStringField(response: unknown, name: string): string {

@@ -1,11 +1,11 @@
 // Parses the flags and the JSON input of `raft kv txn`.
 
 import * as Flags from '@oclif/core/flags';
-import { encodeUtf8 } from '../../lib/bytes.ts';
-import { createUsageError } from '../../lib/errors.ts';
+import { createUsageError, type RaftError } from '../../lib/errors.ts';
+import { isRecord, type JsonObject, tryParseJson } from '../../lib/json.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
+import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
-import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
 import { parseWholeNumber } from '../flags/parse-values.ts';
@@ -37,10 +37,31 @@ export const transactionFlags = {
 };
 
 export function parseTransactionInput(bytes: Uint8Array): Transaction {
-  const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
-  const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
-  if (parsed?.ok === true) return parsed.command;
-  throw createUsageError(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [
+  const json = tryParseJson(decodeTextFile(bytes)?.trim());
+  if (json === undefined) throw createInvalidTransactionError(describeInvalidJson(bytes));
+  if (!isRecord(json)) throw createInvalidTransactionError('it is not an object in JSON');
+  const parsed = parseTxn(json);
+  if (parsed.ok) return parsed.command;
+  const { message } = parsed.problem;
+  throw createInvalidTransactionError(`${locateProblem(json, message)}${message}`);
+}
+
+/** Names the condition or change that causes `message`. The parser does not, as its messages are replicated responses. */
+function locateProblem(json: JsonObject, message: string): string {
+  for (const noun of ['condition', 'change']) {
+    const items = json[`${noun}s`];
+    if (!Array.isArray(items)) continue;
+    const index = items.findIndex((item) => {
+      const parsed = parseTxn({ changes: [], [`${noun}s`]: [item] });
+      return !parsed.ok && parsed.problem.message === message;
+    });
+    if (index >= 0) return `${noun} ${index + 1} of ${items.length}: `;
+  }
+  return '';
+}
+
+function createInvalidTransactionError(problem: string): RaftError {
+  return createUsageError(`Invalid transaction: ${problem}.`, [
     'For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}',
   ]);
 }
