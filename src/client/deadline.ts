@@ -1,6 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import type { AttemptOutcome } from './transport/response-outcome.ts';
+import { GatewayError } from './transport/response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const TIMER_TOLERANCE_MS = 2;
@@ -106,10 +107,11 @@ export function createDeadlineError(
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
     ...(responseCounts === undefined ? [] : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
+  const obstacle = authError ?? (lastError instanceof GatewayError ? lastError : undefined);
   const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   return new RaftError(
     code,
-    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${NO_EFFECT_SUFFIXES[callKind]}`,
+    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${obstacle === undefined ? '' : ` ${obstacle.message}`}${NO_EFFECT_SUFFIXES[callKind]}`,
     { suggestions: ['raft status   # shows which nodes are down'], cause: lastError },
   );
 }

@@ -7,7 +7,7 @@ import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import { sendHttpRequest } from './transport/http-request.ts';
-import { createTlsConnectError } from './transport/response-outcome.ts';
+import { createTlsConnectError, describeProxyStatus } from './transport/response-outcome.ts';
 
 /** The identity that a node reports over HTTP. A node that is still starting reports only its id. */
 export interface RemoteNodeIdentity {
@@ -42,7 +42,8 @@ export async function fetchNodeIdentity(
     });
   }
   const id = exchange.status === 200 ? parseNodeId(decodeUtf8(exchange.body).trim()) : undefined;
-  if (id === undefined) throw parseErrorBody(exchange.body) ?? createNotRaftNodeError(url);
+  if (id === undefined)
+    throw parseErrorBody(exchange.body) ?? createNotRaftNodeError(url, describeProxyStatus(url, exchange.status));
   const getHeader = (name: string): string | null => {
     const value = exchange.headers[name];
     return typeof value === 'string' ? value : null;
@@ -55,8 +56,8 @@ export async function fetchNodeIdentity(
   };
 }
 
-function createNotRaftNodeError(url: string): RaftError {
-  return new RaftError('configuration', `The server at ${url} is not a Raft node.`, {
+function createNotRaftNodeError(url: string, problem = `The server at ${url} is not a Raft node`): RaftError {
+  return new RaftError('configuration', `${problem}.`, {
     suggestions: ['Check the address.'],
   });
 }

@@ -11,7 +11,7 @@ import { type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-resu
 import type { NodeReport } from './protocol/schema.ts';
 import { parseNodeStatus } from './survey.ts';
 import { sendHttpRequest } from './transport/http-request.ts';
-import { classifyProbeFailure } from './transport/response-outcome.ts';
+import { classifyProbeFailure, describeProxyStatus } from './transport/response-outcome.ts';
 
 /** A generous limit: a typical report is about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;
@@ -49,7 +49,9 @@ export class NodeProbe {
     const program = await identifyProgram((path) =>
       this.#httpGet(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
     );
-    return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${stripScheme(url)}` };
+    const proxyReason = program === undefined ? describeProxyStatus(stripScheme(url), exchange.status) : undefined;
+    const reason = proxyReason ?? `${program ?? 'another program'} answers at ${stripScheme(url)}`;
+    return { type: 'stranger', reason };
   }
 
   /**

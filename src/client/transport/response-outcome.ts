@@ -12,6 +12,9 @@ import { parseCommandsResponse } from '../protocol/command-lines.ts';
 import type { NodeProbeFailure } from '../protocol/probe-result.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 
+/** A proxy has answered in place of a node that it could not reach. */
+export class GatewayError extends RaftError {}
+
 /** The outcome of one attempt: `done`, or `again` if the request should be retried. */
 export type AttemptOutcome<T> =
   | { readonly type: 'done'; readonly value: T }
@@ -76,7 +79,8 @@ function classifyWriteResult<T>(
   const error = parseErrorBody(body);
   if (error === undefined) {
     if (status < 500) throw createUnexpectedStatusError(server, status);
-    return { type: 'doubtful', error: createOutcomeUnknownError(`${server} answered with HTTP status ${status}.`) };
+    const message = describeProxyStatus(server, status) ?? `${server} answered with HTTP status ${status}`;
+    return { type: 'doubtful', error: createOutcomeUnknownError(`${message}.`) };
   }
   const errorOutcome = classifyCommandError(server, error);
   if (errorOutcome === undefined) throw error;
@@ -117,7 +121,11 @@ export function classifyAdminResult<T>(
   }
   if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
   const error = parseErrorBody(exchange.body);
-  if (error === undefined) throw createUnexpectedStatusError(server, exchange.status);
+  if (error === undefined) {
+    const unexpected = createUnexpectedStatusError(server, exchange.status);
+    if (exchange.status < 500) throw unexpected;
+    throw new RaftError('outcome-unknown', `${unexpected.message} The request may still take effect.`);
+  }
   if (NOT_FORWARDED_CODES.has(error.code)) return { type: 'again', error };
   throw error.code === 'not-found' ? createOldReleaseError(server, error) : error;
 }
@@ -132,8 +140,10 @@ export function classifyQueryResult(server: string, exchange: ExchangeResult): A
   const { status, body } = exchange;
   if (status === 200) return { type: 'done', value: body };
   const error = parseErrorBody(body);
-  if (error === undefined) throw createUnexpectedStatusError(server, status);
-  return classifyReadError(error);
+  if (error !== undefined) return classifyReadError(error);
+  const unexpected = createUnexpectedStatusError(server, status);
+  if (status < 502) throw unexpected;
+  return { type: 'again', error: new GatewayError('unreachable', unexpected.message) };
 }
 
 /** Returns `again` if a read that failed with `error` is worth retrying. Throws `error` otherwise. */
@@ -227,8 +237,25 @@ export function createAllDownError(addressCount: number, cause: RaftError): Raft
   });
 }
 
+/** What a proxy means by an HTTP status. A node sends these only with an error body. */
+const PROXY_PROBLEMS: readonly (readonly [statuses: readonly number[], problem: string])[] = [
+  [[301, 302, 303, 307, 308], 'redirects the request, perhaps to HTTPS or to a login page'],
+  [[401, 403, 407], 'denies access'],
+  [[413, 414, 431], 'refuses a request of this size'],
+  [[429], 'limits the rate of requests'],
+  [[502, 503, 504], 'gets no answer from its node'],
+];
+
+/** Returns a clause about a response that no node has sent, if its status is typical of a proxy. */
+export function describeProxyStatus(server: string, status: number): string | undefined {
+  const problem = PROXY_PROBLEMS.find(([statuses]) => statuses.includes(status))?.[1];
+  return problem && `${server} answers like a proxy that ${problem} (HTTP status ${status})`;
+}
+
 export function createUnexpectedStatusError(server: string, status: number): RaftError {
-  return new RaftError('unsupported', `The server at ${server} is not a Raft node (HTTP status ${status}).`, {
-    suggestions: ['Check the address.'],
+  const proxyProblem = describeProxyStatus(server, status);
+  const problem = proxyProblem ?? `The server at ${server} is not a Raft node (HTTP status ${status})`;
+  return new RaftError('unsupported', `${problem}.`, {
+    suggestions: [proxyProblem === undefined ? 'Check the address.' : 'Check the address, the proxy and its node.'],
   });
 }
