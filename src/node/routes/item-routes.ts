@@ -73,7 +73,8 @@ function handleRead(store: ItemStore, request: FastPathRequest): Promise<RouteRe
 }
 
 function buildItemResponse(headers: IncomingHttpHeaders, key: string, item: IndexedValue | undefined): RouteResponse {
-  if (!passesIfMatch(headers, item?.index)) return buildPreconditionFailed(key, item?.index);
+  if (!passesIfMatch(headers, item?.index))
+    return buildPreconditionFailed(key, item?.index, explainChangedEtag(headers));
   if (item === undefined) return buildNotFoundResponse(key);
   const { index, value: body } = item;
   // Caches may store the value, but must revalidate it on every use.
@@ -105,7 +106,7 @@ async function handleWrite(store: ItemStore, request: FastPathRequest, value: st
   const key = parseKey(request);
   throwIfUnsupportedParameter(request.query);
   const condition = parseWritePrecondition(request.headers);
-  if (condition.type === 'never') return buildPreconditionFailed(key, undefined);
+  if (condition.type === 'never') return buildPreconditionFailed(key, undefined, explainChangedEtag(request.headers));
   const command = buildWriteCommand(key, value, condition);
   const { index, storeResponse } = await store.sendCommand(request, command);
   const rejection = findRejectionResponse(key, command.op, storeResponse);
@@ -186,9 +187,12 @@ function buildNotFoundResponse(key: string): RouteResponse {
 }
 
 /** Builds a 412 response. `index` is the item's current index; undefined if that is unknown or there is no item. */
-function buildPreconditionFailed(key: string, index: number | undefined): RouteResponse {
+function buildPreconditionFailed(key: string, index: number | undefined, explanation = ''): RouteResponse {
   const currentEtagNote = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
-  const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${currentEtagNote}`);
+  const error = new RaftError(
+    'answered-no',
+    `The condition for "${key}" does not hold.${currentEtagNote}${explanation}`,
+  );
   const response = buildErrorResponse(error, PRECONDITION_FAILED);
   return index === undefined ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
@@ -203,6 +207,13 @@ function buildPreconditionFailed(key: string, index: number | undefined): RouteR
 export type WritePrecondition =
   | { readonly type: 'none' | 'absent' | 'never' }
   | { readonly type: 'index'; readonly index: number | null };
+
+/** Returns a sentence if `If-Match` has an ETag that a compressing proxy has changed, such as `W/"5"` or `"5-gzip"`. */
+function explainChangedEtag({ 'if-match': match = '' }: IncomingHttpHeaders): string {
+  const index = /(?<=W\/")\d+|(?<=")\d+(?=[-+;][a-z])/.exec(match)?.[0];
+  if (index === undefined) return '';
+  return ` If-Match has an ETag that never matches: it is weak, or a proxy that compresses has changed it. Send "${index}".`;
+}
 
 function formatEtag(index: number): string {
   return `"${index}"`;

@@ -66,6 +66,15 @@ describe('an item of the store', () => {
     expect((await ask('PUT', '/kv/new', 'x', { 'if-none-match': '*' }))[0]).toBe(200);
   });
 
+  it.each(['W/"1"', '"1-gzip"'])('explains that a proxy has changed the entity tag %s', async (tag) => {
+    const ask = await startStore();
+    await ask('PUT', '/kv/color', 'blue');
+    for (const method of ['GET', 'PUT', 'DELETE']) {
+      const seen = await ask(method, '/kv/color', undefined, { 'if-match': tag });
+      expect(seen).toEqual([412, expect.toBeOneOf([null, '"1"']), expect.stringMatching(/proxy.*Send \\"1/)]);
+    }
+  });
+
   it('has any key, as a browser, curl and a shell send it', async () => {
     const ask = await startStore();
     for (const [path, key] of [
