@@ -4,6 +4,7 @@ import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isObjectOrArray, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
@@ -73,7 +74,10 @@ export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cl
 export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   const stored = tryParseJson(decodeTextFile(bytes));
   if (!isStoredCluster(stored)) {
-    const reason = stored === undefined ? 'it is not JSON' : 'it is damaged, or from another version of raft';
+    const reason =
+      stored === undefined
+        ? `it is not JSON: ${describeInvalidJson(bytes)}`
+        : 'it is damaged, or from another version of raft';
     throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
       suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
     });
