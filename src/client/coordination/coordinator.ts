@@ -10,9 +10,14 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
-import type { Clock } from '../../raft/ports.ts';
 import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
-import { isTransientClusterError, type KvCallOptions, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
+import {
+  isTransientClusterError,
+  type KvCallOptions,
+  type KvConnection,
+  type LeaseClock,
+  OUTAGE_RETRY_MS,
+} from './kv-connection.ts';
 import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
 import type {
@@ -48,7 +53,7 @@ export abstract class Coordinator implements Coordination {
   readonly #leaseKeeper: LeaseKeeper;
   readonly #defaultOwner: string;
 
-  constructor(clock: Clock, defaultOwner: string) {
+  constructor(clock: LeaseClock, defaultOwner: string) {
     this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.send(op, fields, options) };
     this.#leaseKeeper = new LeaseKeeper(this.#connection);
     this.#defaultOwner = defaultOwner;

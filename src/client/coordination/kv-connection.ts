@@ -10,9 +10,14 @@ export interface KvCallOptions extends RequestCallOptions {
   readonly startsLease?: boolean;
 }
 
+export interface LeaseClock extends Clock {
+  /** Reads a clock that counts time asleep and never steps, in milliseconds. Without it, `wallMs` is used. */
+  readonly bootMs?: (() => number) | undefined;
+}
+
 /** Access to the key-value store of a real or simulated cluster. */
 export interface KvConnection {
-  readonly clock: Clock;
+  readonly clock: LeaseClock;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
   send<Op extends KvRequest['op']>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponse<Op>>;

@@ -1,7 +1,6 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { LeaseTimes, LockHolder } from '../../raft/model/lock.ts';
-import type { Clock } from '../../raft/ports.ts';
-import type { KvCallOptions, KvConnection } from './kv-connection.ts';
+import type { KvCallOptions, KvConnection, LeaseClock } from './kv-connection.ts';
 import type { Lease } from './types.ts';
 
 /**
@@ -13,6 +12,8 @@ const GIVE_UP_TTL_FRACTION = 2 / 3;
 
 /** The time between lease checks. It is short because timers stop while the host sleeps, but leases still expire. */
 const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
+
+const CLOCK_STEP_MS_MIN = 4 * TICK_INTERVAL_MS.max;
 
 /** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
@@ -30,12 +31,13 @@ const LEASE_ENDED_REASON = 'the cluster has ended it';
 const CLUSTER_RESET_REASON = 'the cluster was set up again or rolled back, and no longer has it';
 
 /**
- * Returns a function that gives the milliseconds since this call. It reads both clocks, because the monotonic clock
- * stops while the host sleeps, and the wall clock can jump backwards.
+ * Returns a function that gives the milliseconds since this call. It reads two clocks, because the monotonic clock
+ * stops while the host sleeps, and the other one is coarse or can jump backwards.
  */
-export function startStopwatch(clock: Clock): () => number {
-  const [monotonicStartMs, wallStartMs] = [clock.nowMs(), clock.wallMs()];
-  return () => Math.max(clock.nowMs() - monotonicStartMs, clock.wallMs() - wallStartMs);
+export function startStopwatch(clock: LeaseClock): () => number {
+  const readSleepAwareMs = () => clock.bootMs?.() ?? clock.wallMs();
+  const [monotonicStartMs, sleepAwareStartMs] = [clock.nowMs(), readSleepAwareMs()];
+  return () => Math.max(clock.nowMs() - monotonicStartMs, readSleepAwareMs() - sleepAwareStartMs);
 }
 
 export interface GrantedLease {
@@ -76,6 +78,7 @@ export class LeaseKeeper {
   /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
   readonly #unreleasedLeases = new Map<number, TrackedLease>();
   #cancelTimer: (() => void) | undefined;
+  #lastTickWallMs = Number.POSITIVE_INFINITY;
 
   constructor(connection: KvConnection) {
     this.#connection = connection;
@@ -168,7 +171,11 @@ export class LeaseKeeper {
   /** Gives up overdue leases, renews those that are due, and schedules the next tick. */
   #tick(): void {
     let nextCheckInMs = Number.POSITIVE_INFINITY;
-    let isAnyDue = false;
+    // If a virtual machine was paused, a step of its wall clock may be the only sign. So ask the cluster at once.
+    const wallMs = this.#connection.clock.wallMs();
+    const hasClockStepped = wallMs - this.#lastTickWallMs > CLOCK_STEP_MS_MIN;
+    this.#lastTickWallMs = wallMs;
+    let isAnyDue = hasClockStepped;
     const nearlyDue: TrackedLease[] = [];
     // Leases that were renewed together share a stopwatch. Read it once, or clock reads would dominate the loop.
     const ageByStopwatch = new Map<TrackedLease['getAgeMs'], number>();
@@ -186,7 +193,7 @@ export class LeaseKeeper {
       );
       if (tracked.isRenewing) continue;
       isAnyDue ||= ageMs >= renewAfterMs;
-      if (ageMs >= renewAfterMs / 2) nearlyDue.push(tracked);
+      if (hasClockStepped || ageMs >= renewAfterMs / 2) nearlyDue.push(tracked);
     }
     // Also renew leases that are nearly due, so that later renewals share one request.
     const due = isAnyDue ? nearlyDue : [];

@@ -40,13 +40,14 @@ export class LockRequest {
   }
 
   async acquire(): Promise<Lock> {
+    const { name } = this.#options;
     try {
       for (this.#throwIfCancelled(); ; ) {
         const holder = await this.#joinOrWait().catch((error: unknown) => this.#pauseOrRethrow(error));
         this.#throwIfCancelled();
         const lease = this.#lease;
         if (holder !== undefined && lease !== undefined && lease.remainingMs() > 0 && !lease.signal.aborted)
-          return { ...lease, name: this.#options.name, token: holder.token, slot: holder.slot };
+          return { ...lease, name, token: holder.token, slot: holder.slot, sinceMs: holder.sinceMs };
         if (this.#getRemainingMs() === 0) throw this.#createLockBusyError();
       }
     } catch (error) {

@@ -94,4 +94,6 @@ export interface Lock extends Lease {
   readonly token: number;
   /** The slot that this holder occupies, from 1 to `slots`. */
   readonly slot: number;
+  /** When the lock was granted, as Unix time in milliseconds on the leader's clock. */
+  readonly sinceMs: number;
 }
