@@ -6,11 +6,16 @@ import { optionalArgument } from '../cli/flags/arguments.ts';
 import { countFlag, leaseTtlFlag, longDurationFlag, requestFlags } from '../cli/flags/flags.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
-import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';
+import { rejectAlteredBytes } from '../cli/lock/inheritance.ts';
+import { claimRun, formatLastRunKey, unclaimRun } from '../cli/lock/last-run.ts';
+import { type ExitStatus, type LockedCommand, runLocked } from '../cli/lock/run-locked.ts';
+import { onRelayedSignal } from '../cli/lock/signal-relay.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import type { Lock, LockOptions } from '../client/coordination/types.ts';
-import { createUsageError } from '../lib/errors.ts';
+import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
+import { formatLocalTime } from '../lib/sys/format-time.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
 const USAGE_SYNTAX = 'raft lock NAME -- COMMAND';
@@ -26,13 +31,13 @@ process is killed, the command and all that it has started get SIGTERM, and SIGK
 code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   static override usage = [
-    'lock NAME [--try | --wait TIME] [--slots N] [--ttl TIME] -- COMMAND...',
+    'lock NAME [--try | --wait TIME] [--slots N | --at-most-every TIME] [--ttl TIME] -- COMMAND...',
     'lock --list [PREFIX]',
   ];
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> deploy -- ./deploy.sh',
-    '<%= config.bin %> <%= command.id %> nightly --try -- ./report.sh',
+    '<%= config.bin %> <%= command.id %> nightly --at-most-every 20h -- ./report.sh',
     '<%= config.bin %> <%= command.id %> builds --slots 3 --wait 30s -- make',
     '<%= config.bin %> <%= command.id %> --list',
   ];
@@ -45,6 +50,10 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     try: Flags.boolean({ description: 'Do not wait if others hold the lock.', exclusive: ['wait'] }),
     wait: longDurationFlag({ description: 'Wait at most this long. Default: for ever.' }),
     slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
+    'at-most-every': leaseTtlFlag({
+      description: 'Skip the command and exit with 0 if it started less than this long ago, on any host.',
+      exclusive: ['slots', 'list'],
+    }),
     ttl: leaseTtlFlag({
       description: `The lock is free this long after its holder has died. Default: ${LEASE_TTL_MS / 1_000}s.`,
     }),
@@ -74,41 +83,76 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
         'raft lock --list   # shows the locks',
       ]);
     const options = { slots: flags.slots, ttlMs: flags.ttl, owner: flags.owner, waitMs: flags.try ? 0 : flags.wait };
-    const environment = await buildClusterEnvironment(flags);
+    rejectAlteredBytes();
+    const intervalMs = flags['at-most-every'];
+    const extraEnv = await buildClusterEnvironment(flags);
+    const interruption = new AbortController();
+    this.setSignalHandler(() => {});
+    onRelayedSignal((signal) => interruption.abort(signal));
+    const command = { argv: childArgv, extraEnv, interrupted: interruption.signal, note: this.note };
     const exitStatus = await withClient(flags, async (client) => {
-      const lockOrSignal = await this.#acquire(client, name, options);
-      // A string is the name of the signal that interrupted the wait.
-      if (typeof lockOrSignal === 'string') return lockOrSignal;
-      // If the lock is lost, `runLocked` throws. No release is needed then, because the lock expires.
-      const exitStatus = await runLocked(lockOrSignal, { argv: childArgv, extraEnv: environment, note: this.note });
-      if (!(await lockOrSignal.release()))
-        this.note('The cluster has not confirmed the release of the lock. It will expire.');
-      return exitStatus;
+      let lock: Lock;
+      try {
+        lock = await this.#acquire(client, name, { ...options, signal: interruption.signal });
+      } catch (error) {
+        if (interruption.signal.aborted) return interruption.signal.reason;
+        if (!flags.try || intervalMs === undefined || toRaftError(error).code !== 'answered-no') throw error;
+        return this.#reportSkip(toRaftError(error).message);
+      }
+      try {
+        return await this.#runIfDue(client, lock, command, intervalMs);
+      } finally {
+        // A lock that was lost needs no release, because it expires.
+        if (!lock.signal.aborted && !(await lock.release()))
+          this.note('The cluster has not confirmed the release of the lock. It will expire.');
+      }
     });
     this.#exitLikeChild(exitStatus);
+  }
+
+  async #runIfDue(
+    client: RaftClient,
+    lock: Lock,
+    command: Omit<LockedCommand, 'onStart'>,
+    intervalMs?: number,
+  ): Promise<ExitStatus> {
+    const lastRunMs = intervalMs === undefined ? undefined : await claimRun(client, lock, intervalMs);
+    if (lastRunMs !== undefined) {
+      const reset = `raft kv delete ${quoteShellArg(formatLastRunKey(lock.name))}`;
+      return this.#reportSkip(`The last run started at ${formatLocalTime(lastRunMs)}. To reset that: ${reset}`);
+    }
+    let hasStarted = false;
+    try {
+      return await runLocked(lock, { ...command, onStart: () => (hasStarted = true) });
+    } finally {
+      if (intervalMs !== undefined && !hasStarted)
+        await unclaimRun(client, lock).catch(() => this.note('The command did not start, but may count as a run.'));
+    }
+  }
+
+  /** Prints only on a terminal or with `--json`, because cron mails all output. */
+  #reportSkip(reason: string): ExitStatus {
+    if (this.jsonEnabled()) this.printJson({ skipped: true });
+    else if (process.stderr.isTTY) this.note(`Skipped. ${escapeLineIfTty(reason, process.stderr)}`);
+    return 0;
   }
 
   #exitLikeChild(exitStatus: ExitStatus): void {
     // Re-raise SIGINT: after Ctrl-C, a shell aborts its script only if the command was killed by that signal.
     if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
-    if (exitStatus !== 0) this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
+    const exitCode = typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus;
+    // Standard output belongs to the command. A normal exit would flush it, and report its errors.
+    if (this.jsonEnabled()) this.exit(exitCode);
+    process.exit(exitCode);
   }
 
-  /** Waits for the lock. If a signal arrives first, leaves the queue and returns the signal. */
-  async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
-    const waitController = new AbortController();
-    this.setSignalHandler((signal) => waitController.abort(signal));
+  #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock> {
     const onWait = (lock: LockState): void => {
       // Report the wait on a terminal, or if a parent `raft lock` holds the same lock, which may be a deadlock.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
     };
-    try {
-      return await client.lock(name, { ...options, onWait, signal: waitController.signal });
-    } catch (error) {
-      if (waitController.signal.aborted) return waitController.signal.reason;
-      throw error;
-    }
+    return client.lock(name, { ...options, onWait });
   }
 
   async #listLocks(client: RaftClient, prefix: string | undefined): Promise<void> {

@@ -1,11 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { JOB_VARIABLE, NO_JOB } from '../../operate/local/names.ts';
+import { isRunning, listProcesses, readProcFile, sendSignal } from './processes.ts';
 
 const POLL_MS = 20;
-
-/** Field positions in `/proc/PID/stat`, counted from the first field after the process name. */
-const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as const;
 
 /**
  * The command that `raft lock` runs, and all its descendant processes. Descendants are found by parent pid and by the
@@ -42,6 +39,12 @@ export class Job {
     }
   }
 
+  /** Resolves when all processes of the job have exited, or `signal` is aborted. */
+  async waitForExit(signal: AbortSignal): Promise<void> {
+    // A scan reads all of `/proc`, so it is repeated only when the known processes are gone.
+    while (!signal.aborted && (this.pruneExitedPids().length > 0 || this.scanPids().length > 0)) await sleep(POLL_MS);
+  }
+
   /** Scans for the job's running processes. Without `/proc`, only the command itself is found. */
   scanPids(): readonly number[] {
     const pids = this.#pids;
@@ -58,46 +61,11 @@ export class Job {
   /** Drops exited and zombie processes, because their pids may be reused, and returns the rest. */
   pruneExitedPids(): readonly number[] {
     const pids = this.#pids;
-    for (const pid of pids) if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
+    for (const pid of pids) if (!isRunning(pid)) pids.delete(pid);
     return [...pids];
   }
 }
 
-/** Whether this process is in the terminal's foreground group, so that Ctrl-C also reaches its children. */
-export function isInForeground(): boolean {
-  const stat = readProcStat(process.pid);
-  return stat[STAT_FIELD.group] !== undefined && stat[STAT_FIELD.group] === stat[STAT_FIELD.foregroundGroup];
-}
-
-function listProcesses(): readonly { readonly pid: number; readonly parent: number }[] {
-  const pids =
-    readProcFile(process.pid, 'stat') === '' ? [] : readdirSync('/proc').map(Number).filter(Number.isInteger);
-  return pids.map((pid) => ({ pid, parent: Number(readProcStat(pid)[STAT_FIELD.parent]) }));
-}
-
 function hasOptedOut(pid: number): boolean {
   return readProcFile(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
-}
-
-function readProcStat(pid: number): readonly string[] {
-  const stat = readProcFile(pid, 'stat');
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-}
-
-function readProcFile(pid: number, name: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, 'latin1');
-  } catch {
-    // The process has exited, or belongs to another user.
-    return '';
-  }
-}
-
-/** Returns false if the process has exited, or belongs to another user. */
-function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
 }

@@ -9,16 +9,18 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { getUserEnvironment } from '../environment.ts';
-import { isInForeground, Job } from './job.ts';
+import { IS_UNDER_NOHUP } from './inheritance.ts';
+import { Job } from './job.ts';
+import { SignalRelay } from './signal-relay.ts';
 import { WATCHDOG_HEARTBEAT_MS, WatchdogProcess } from './watchdog.ts';
-
-const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /**
  * The time between SIGTERM and SIGKILL, as a fraction of the lock's TTL. A lock counts as lost when TTL/3 remains:
  * the job gets TTL/6 to exit, and the other TTL/6 is a margin for delays.
  */
 const GRACE_FRACTION = 1 / 6;
+
+const WAIT_NOTE_MS = 5_000;
 
 /** The exit codes that shells use for a command that cannot be run. */
 const EXIT_CODES = { notExecutable: 126, notFound: 127 } as const;
@@ -29,14 +31,15 @@ export type ExitStatus = number | NodeJS.Signals;
 export interface LockedCommand {
   readonly argv: readonly string[];
   readonly extraEnv: NodeJS.ProcessEnv;
+  /** If this is aborted before the command starts, its reason becomes the exit status. */
+  readonly interrupted: AbortSignal;
   note(text: string): void;
+  onStart(): void;
 }
 
 /** Runs a command under `lock`. If the lock is lost, kills the job and throws `lease-lost`. */
-export async function runLocked(
-  lock: Lock,
-  { argv: [file = '', ...args], extraEnv, note }: LockedCommand,
-): Promise<ExitStatus> {
+export async function runLocked(lock: Lock, command: LockedCommand): Promise<ExitStatus> {
+  const { note, interrupted } = command;
   const jobId = randomUUID();
   const job = new Job(jobId);
   const graceMs = GRACE_FRACTION * lock.ttlMs;
@@ -49,34 +52,61 @@ export async function runLocked(
     watchdog.sendHeartbeat({ mark: jobId, pids: job.pruneExitedPids(), graceMs, killInMs: computeMsUntilKill() });
   const lockLost = once(lock.signal, 'abort').then(() => undefined);
   const heartbeatTimer = setInterval(sendHeartbeat, WATCHDOG_HEARTBEAT_MS);
-  let child: ChildProcess | undefined;
-  const signalForwarder = forwardSignals(job, (signal) => child?.kill(signal));
-  const spawnAndWait = async (): Promise<ExitStatus> => {
+  const run = async (): Promise<ExitStatus | undefined> => {
+    const isGuarded = await Promise.race([watchdog.started, interrupted.aborted || once(interrupted, 'abort')]);
+    if (interrupted.aborted) return interrupted.reason;
+    if (!isGuarded) throw new RaftError('unexpected', 'The guard process did not start, so the command was not run.');
+    if (isLockLost()) return undefined;
     sendHeartbeat();
-    child = spawn(file, args, { stdio: 'inherit', env: { ...buildJobEnvironment(lock, jobId), ...extraEnv } });
-    if (child.pid !== undefined) job.addPid(child.pid);
-    sendHeartbeat();
-    const [code, signal] = await once(child, 'exit');
-    return signal ?? code;
+    const onStart = () => {
+      sendHeartbeat();
+      command.onStart();
+    };
+    return await runJob(job, lock, buildJobEnvironment(lock, jobId), { ...command, onStart });
   };
   try {
-    const exitStatus = await Promise.race([
-      spawnAndWait().catch((error: unknown) => reportSpawnFailure(file, error, note)),
-      lockLost,
-    ]);
+    const exitStatus = await Promise.race([run(), lockLost]);
     // Check even if the command exited first: the watchdog may have killed it before this process saw the loss.
-    const wasLost = exitStatus === undefined || isLockLost();
-    // Also kill the descendants after a signal, because a killed shell leaves its children behind. After a normal
-    // exit they stay: the command may have started a service on purpose.
-    if (wasLost || typeof exitStatus === 'string' || signalForwarder.wasTerminationRequested())
-      await job.terminate(Math.min(graceMs, computeMsUntilKill()));
-    if (!wasLost) return exitStatus;
+    if (exitStatus !== undefined && !isLockLost()) return exitStatus;
     const { message, suggestions } = toRaftError(lock.signal.reason);
     throw new RaftError('lease-lost', `${message} The command may not have finished.`, { suggestions });
+  } catch (error) {
+    await job.terminate(Math.min(graceMs, computeMsUntilKill()));
+    throw error;
   } finally {
     clearInterval(heartbeatTimer);
-    signalForwarder.stop();
     watchdog.stop();
+  }
+}
+
+/** Runs the command. If it was killed or asked to stop, also stops its descendants, and waits while the lock is held. */
+async function runJob(job: Job, lock: Lock, env: NodeJS.ProcessEnv, command: LockedCommand): Promise<ExitStatus> {
+  const { argv, extraEnv, note } = command;
+  // Node cannot start a process with an ignored signal, but `nohup` can.
+  const [file = '', ...args] = IS_UNDER_NOHUP ? ['nohup', '--', ...argv] : argv;
+  let child: ChildProcess;
+  try {
+    child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...extraEnv } });
+    if (child.pid === undefined) throw (await once(child, 'error'))[0];
+  } catch (error) {
+    return reportSpawnFailure(file, error, note);
+  }
+  job.addPid(child.pid);
+  command.onStart();
+  const relay = new SignalRelay(job, child.pid);
+  try {
+    const [code, signal] = await once(child, 'exit');
+    // A killed shell leaves its children behind. After a normal exit they stay: they may be a service.
+    if (((await relay.wasStopped(signal ?? code)) || signal !== null) && !lock.signal.aborted) {
+      relay.stopRemainingProcesses();
+      const describeWait = () => `Holding the lock until these processes exit: ${job.scanPids().join(', ')}.`;
+      const noteTimer = setTimeout(() => note(describeWait()), WAIT_NOTE_MS);
+      await job.waitForExit(lock.signal);
+      clearTimeout(noteTimer);
+    }
+    return signal ?? code;
+  } finally {
+    relay.close();
   }
 }
 
@@ -97,26 +127,4 @@ function reportSpawnFailure(file: string, error: unknown, note: LockedCommand['n
     `Error: Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : reason}.`,
   );
   return isNotFoundError(error) ? EXIT_CODES.notFound : EXIT_CODES.notExecutable;
-}
-
-function forwardSignals(
-  job: Job,
-  signalChild: (signal: NodeJS.Signals) => void,
-): { wasTerminationRequested(): boolean; stop(): void } {
-  let wasTerminationRequested = false;
-  const forward = (signal: NodeJS.Signals): void => {
-    const isKeyboardSignal = signal === 'SIGINT' || signal === 'SIGQUIT';
-    wasTerminationRequested ||= !signal.startsWith('SIGUSR');
-    // Scan for descendants first: some cannot be found once the signal has killed their parents.
-    job.scanPids();
-    // The terminal has already sent Ctrl-C to the child, and many programs skip their cleanup on a second signal.
-    if (!isKeyboardSignal || !isInForeground()) signalChild(signal);
-  };
-  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
-  return {
-    wasTerminationRequested: () => wasTerminationRequested,
-    stop() {
-      for (const signal of FORWARDED_SIGNALS) process.off(signal, forward);
-    },
-  };
 }

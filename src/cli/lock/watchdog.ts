@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { requirePresent } from '../../lib/assert.ts';
 import { Job } from './job.ts';
+import { onRelayedSignal } from './signal-relay.ts';
 
 /** A message from `raft lock` to its watchdog, sent as one line of JSON. */
 interface WatchdogHeartbeat {
@@ -19,6 +20,7 @@ interface WatchdogHeartbeat {
 }
 
 const POLL_MS = 50;
+const READY_LINE = 'ready';
 
 /** The interval between heartbeats. While they arrive, `raft lock` is responsible for stopping the job. */
 export const WATCHDOG_HEARTBEAT_MS = 100;
@@ -35,12 +37,18 @@ export class WatchdogProcess {
     process.execPath,
     [...process.execArgv, requirePresent(process.argv[1], 'the file that Node was started with'), 'guard'],
     // Run in a separate session, so that signals to the job's process group do not reach the watchdog.
-    { detached: true, stdio: ['pipe', 'ignore', 'ignore'] },
+    { detached: true, stdio: ['pipe', 'pipe', 'ignore'] },
   );
 
-  /** Calls `onUnexpectedExit` if the watchdog fails to start, or exits before `stop` is called. */
+  /** Resolves with true once the watchdog can stop a job, or with false if it fails to start. */
+  readonly started = new Promise<boolean>((resolve) => {
+    createInterface({ input: this.#process.stdout }).on('line', (line) => line === READY_LINE && resolve(true));
+    for (const event of ['error', 'exit']) this.#process.on(event, () => resolve(false));
+  });
+
+  /** Calls `onUnexpectedExit` if the watchdog has started, and exits before `stop` is called. */
   constructor(onUnexpectedExit: () => void) {
-    this.#process.on('error', onUnexpectedExit).on('exit', onUnexpectedExit);
+    this.#process.on('exit', async () => (await this.started) && onUnexpectedExit());
     this.#process.stdin.on('error', () => {});
   }
 
@@ -67,6 +75,9 @@ export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   // If this process was stalled, unread heartbeats may have extended the deadline. Node reads input after timers and
   // before `setImmediate` callbacks, so check in such a callback.
   const timer = setInterval(() => setImmediate(checkDeadline), POLL_MS);
+  // A service manager signals all processes at once. SIGUSR1 would start Node's debugger.
+  onRelayedSignal(() => {});
+  process.stdout.write(`${READY_LINE}\n`);
   for await (const line of lines) [lastHeartbeat, lastHeartbeatAtMs] = [JSON.parse(line), readMonotonicMs()];
   clearInterval(timer);
   if (lastHeartbeat === undefined) return;
