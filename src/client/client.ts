@@ -1,7 +1,7 @@
 // The HTTP implementation of `RaftClient`. It finds the leader by a "survey" (a status request to every server), and
 // retries each call until its deadline.
 
-import { hostname } from 'node:os';
+import { hostname, uptime } from 'node:os';
 import { inspect } from 'node:util';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
 import { createNotUpgradedError, createUsageError, type RaftError } from '../lib/errors.ts';
@@ -149,7 +149,9 @@ class HttpClient extends Coordinator implements RaftClient {
   #cachedWriteServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
-    super(systemClock, `${hostname()}:${process.pid}`);
+    // Only Linux reports its uptime precisely enough for short leases.
+    const bootMs = process.platform === 'linux' ? () => uptime() * 1_000 : undefined;
+    super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = servers;
     const poolOptions = {
       keepAlive: true,
