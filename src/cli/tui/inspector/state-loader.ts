@@ -30,8 +30,11 @@ export class KvStateLoader {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
     if (createLogSource(this.#location).system !== 'raft') {
-      const flag = inspectorState.indexName === 'index' ? '--at' : '--revision';
-      const command = `raft log state ${quoteShellArg(this.#options.logName)} ${flag} ${row.index}`;
+      const log = quoteShellArg(this.#options.logName);
+      const command =
+        inspectorState.indexName === 'index'
+          ? `raft log state ${log} --at ${row.index}`
+          : `raft log state ${log} --revision ${row.index}`;
       return { type: 'refused', reason: `This pane is only for logs of this program. Use: ${command}` };
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);

@@ -153,11 +153,11 @@ function createUncertainEntryError(index: bigint): RaftError {
 }
 
 async function createLogGapError(location: LogLocation, lastIndex: bigint, past?: EtcdPast): Promise<RaftError> {
-  const path = quoteShellArg(location.path);
+  const quotedPath = quoteShellArg(location.path);
   const revisions = isRevisionLog(location) ? undefined : await past?.describeKnownRevisions();
-  const alternatives = revisions ? [`raft log state ${path} --revision N   # for revisions ${revisions}`] : [];
+  const alternatives = revisions ? [`raft log state ${quotedPath} --revision N   # for revisions ${revisions}`] : [];
   return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastIndex}.`, {
-    suggestions: [...alternatives, `raft log verify ${path}`],
+    suggestions: [...alternatives, `raft log verify ${quotedPath}`],
   });
 }
 

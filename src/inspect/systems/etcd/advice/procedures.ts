@@ -160,9 +160,9 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
 }
 
 /** Returns the commands that salvage a member, and that set the variable which its restore reads. */
-export function formatSalvage({ installation, dataDirectory }: AdviceContext): readonly string[] {
-  const output = dataDirectory === '.' ? '../rescued.db' : 'rescued.db';
-  const command = `raft log salvage ${dataDirectory} --output ${output}`;
+export function formatSalvage({ installation, dataDirectory: quotedPath }: AdviceContext): readonly string[] {
+  const output = quotedPath === '.' ? '../rescued.db' : 'rescued.db';
+  const command = `raft log salvage ${quotedPath} --output ${output}`;
   if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
   return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace snapshot_*.db with that file.'];
 }
