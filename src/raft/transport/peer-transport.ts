@@ -357,6 +357,7 @@ export class PeerTransport implements Transport {
     const { id } = peer.member;
     const { hello } = reply;
     if (hello === undefined || this.#handlers === undefined) return false;
+    if (hello.id !== id || hello.clusterId !== this.#options.self.clusterId) this.#disconnect(peer);
     if (hello.clusterId === this.#options.self.clusterId && hello.id !== id) {
       this.#reportOtherCluster(peer, hello, `the node at ${this.findMemberUrl(id)} is ${hello.id}, not ${id}`);
       return false;
@@ -375,6 +376,12 @@ export class PeerTransport implements Transport {
     peer.otherClusterSize = 0;
     this.#recordAcceptance(peer, reply);
     return true;
+  }
+
+  /** The next message looks up the peer's name again. A connection to the wrong node would otherwise stay for good. */
+  #disconnect({ member: { id } }: Peer): void {
+    const others = [...this.#peers.values()].filter(({ member }) => member.id !== id);
+    this.#options.wire.retain(others.map(({ member }) => this.#addresses.getAddress(member)));
   }
 
   /** Stores a finding for the next greeting. A new finding of data loss is sent at once, to stop the peer voting. */
