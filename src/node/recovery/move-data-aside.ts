@@ -63,4 +63,5 @@ const OLD_DATA_DIRS_MAX = 3;
 /** The subdirectory in which `recoverNode` builds the new data. */
 export const STAGING_DIRECTORY = 'prepared';
 
-const UNMOVED_PREFIXES: readonly string[] = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, STAGING_DIRECTORY];
+/** `lost+found` belongs to the file system if the data directory is a mount point, and only root may move it. */
+const UNMOVED_PREFIXES: readonly string[] = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, STAGING_DIRECTORY, 'lost+found'];
