@@ -18,6 +18,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { NODE_FILE } from '../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../raft/timing.ts';
+import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import type { NodeOptions } from './open-node.ts';
 import type { StartupSettings } from './startup-settings.ts';
 
@@ -76,6 +77,25 @@ export function resolveNodeSettings(
   const isSingleNode = isFirstStart && flags.peers === undefined;
   const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };
+}
+
+/** Like `resolveNodeSettings`, for `--auto-join`: `--peers` need not include the node, and may come with `--join`. */
+export function resolveAutoJoinSettings(
+  flags: NodeFlags,
+  savedSettings: StartupSettings | undefined,
+  dataDir: string,
+): NodeSettings {
+  const { peers = [] } = flags;
+  if (peers.length > INITIAL_MEMBERS_MAX)
+    throw createUsageError(`With --auto-join, --peers lists at most ${INITIAL_MEMBERS_MAX} initial members.`, [
+      'List three. The others join by themselves.',
+    ]);
+  const self = peers.find(({ id }) => id === (flags.id ?? savedSettings?.id));
+  const advertise = self ? findSelfUrlInPeers(peers, self.id, flags.advertise, formatFlag) : flags.advertise;
+  // Resolve as for a joining node, which never defaults to a cluster of its own.
+  const servers = [...peers.flatMap(({ url }) => url ?? []), ...(flags.join?.servers ?? [])];
+  const joinFlags = { ...flags, advertise, peers: undefined, join: { servers, part: 'voter' } } as const;
+  return { ...resolveNodeSettings(joinFlags, savedSettings, dataDir), join: savedSettings?.join };
 }
 
 /** Reuses the saved machine only if it is built in: a data directory must never decide which code is loaded. */

@@ -3,7 +3,7 @@ import { type NodeOptions, openNode, type RunningNode } from './open-node.ts';
 import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
 
 /** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
-const RECOVERY_INTERVAL_MS_MIN = 600_000;
+export const RECOVERY_INTERVAL_MS_MIN = 600_000;
 
 export interface RunNodeOptions {
   readonly signal: AbortSignal;

@@ -1,13 +1,17 @@
 import { execFile } from 'node:child_process';
 import { writeSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { toFailure } from '../../cli/failure.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
+import { fillPlaceholders, parseHostIdentity } from '../../cli/node/host-identity.ts';
 import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
+import { hasFlag, nameVariables, readVariables } from '../../cli/node/variables.ts';
 import {
   type HostPort,
   parseHostPort,
@@ -16,15 +20,18 @@ import {
   parsePeers,
   requireNodeId,
 } from '../../client/addresses.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
+import type { Seeds } from '../../node/auto-join/survey.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
-import { resolveNodeSettings } from '../../node/node-settings.ts';
+import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
+import type { RunNodeOptions } from '../../node/run-node.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
@@ -45,7 +52,8 @@ export class NodeRun extends BaseCommand {
   static override description =
     prose`The data directory is created if it does not exist. It stores the flags, so a restart needs only --data-dir. SIGTERM,
 SIGINT and SIGHUP stop the node cleanly. Exit codes: 65 if the data is damaged, 73 if the directory or the port is in use, 78
-if the configuration is inconsistent.`;
+if the configuration is inconsistent. Each flag has a variable, such as RAFT_NODE_DATA_DIR for --data-dir. A flag overrides
+its variable.`;
 
   static override examples = [
     { description: 'Restart a node:', command: '<%= config.bin %> <%= command.id %> --data-dir ./node1' },
@@ -78,6 +86,11 @@ if the configuration is inconsistent.`;
       // An empty name usually comes from an unset shell variable, so treat it as absent.
       parse: async (text) => text.trim() || undefined,
     })(),
+    'identity-from-hostname': Flags.boolean({
+      description:
+        'Take the name and id from the host name: raft-0 is node 1. Replaces {hostname} and {id} in --advertise and --tls.',
+      exclusive: ['id'],
+    }),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
     listen: Flags.custom<HostPort>({
       description: 'Address to listen on. Default: the one in --peers, if it is a loopback address.',
@@ -99,6 +112,12 @@ if the configuration is inconsistent.`;
       helpValue: 'URL[,URL]',
       parse: async (text, command) => parseNodeUrls(text, inferDefaultScheme(command), parseMemberUrl),
     })(),
+    'auto-join': Flags.boolean({
+      description:
+        'Bootstrap if all of --peers answer and no node there or behind --join has data. Otherwise join or rejoin through a leader.',
+      dependsOn: ['peers'],
+      exclusive: ['learner', 'standby', 'established', 'cluster-id'],
+    }),
     learner: Flags.boolean({
       description: 'With --join: copy the log, but do not vote.',
       dependsOn: ['join'],
@@ -160,8 +179,28 @@ if the configuration is inconsistent.`;
   /** Does nothing: a node keeps running when its output is closed. */
   protected override onOutputClosed(): void {}
 
-  async run(): Promise<void> {
+  #variableArgs: readonly string[] = [];
+
+  protected override async catch(error: unknown): Promise<never> {
+    const { code, message, suggestions } = toFailure(error);
+    const renamed = nameVariables(message, this.#variableArgs);
+    return await super.catch(renamed === message ? error : new RaftError(code, renamed, { suggestions, cause: error }));
+  }
+
+  /** Parses the flags together with their variables, and with the identity from the host name. */
+  async #parseFlags() {
+    // Only `raft cluster` passes `--output-file`. The variables in its environment are not meant for its nodes.
+    const env = hasFlag(this.argv, 'output-file') ? {} : process.env;
+    this.#variableArgs = readVariables({ ...NodeRun.flags, json: { type: 'boolean' } }, this.argv, env);
+    this.argv = [...this.#variableArgs, ...this.argv];
+    const host = hasFlag(this.argv, 'identity-from-hostname') ? parseHostIdentity(hostname()) : undefined;
+    if (host !== undefined) this.argv = fillPlaceholders(this.argv, host);
     const { flags } = await this.parse(NodeRun);
+    return { ...flags, id: flags.id ?? host?.id, name: flags.name ?? host?.name };
+  }
+
+  async run(): Promise<void> {
+    const flags = await this.#parseFlags();
     const dataDir = resolve(flags['data-dir']);
     const machine = await loadOptionalMachine(flags.machine);
     const flagSettings = {
@@ -181,7 +220,8 @@ if the configuration is inconsistent.`;
       if (!hasRequiredFlags) throw error;
       return undefined;
     });
-    const settings = resolveNodeSettings(flagSettings, savedSettings, dataDir);
+    const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
+    const settings = resolveSettings(flagSettings, savedSettings, dataDir);
     const plaintextWarning = checkTlsMismatch({
       settings,
       // A data directory that was restored from a snapshot records the node's URL, so `--advertise` may be absent.
@@ -208,9 +248,8 @@ if the configuration is inconsistent.`;
       // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
       blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
     };
-    // Imported lazily, because it is slow to load.
-    const { runNode } = await import('../../node/run-node.ts');
-    const stopError = await runNode(options, {
+    const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
+    const stopError = await loadAndRunNode(options, seeds, {
       signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
       onStarted: ({ url }) => {
@@ -220,11 +259,7 @@ if the configuration is inconsistent.`;
     });
     if (stopError !== null && stopError.code !== 'removed') throw stopError;
     // The node was removed from the cluster, which is not a failure.
-    if (stopError !== null) {
-      const otherPeers = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
-      logger.info(stopError.message);
-      logger.info(`To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`);
-    }
+    if (stopError !== null) await logRemoval(options, stopError);
     logger.info(`${settings.name} has stopped`);
     // Exit explicitly: the open standard input of a supervised node would keep the process alive.
     this.exit(0);
@@ -257,6 +292,18 @@ if the configuration is inconsistent.`;
       if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor has ended'));
     });
   }
+}
+
+/** Imports the node lazily, because it is slow to load. */
+async function loadAndRunNode(options: NodeOptions, seeds: Seeds | undefined, runOptions: RunNodeOptions) {
+  if (seeds === undefined) return (await import('../../node/run-node.ts')).runNode(options, runOptions);
+  return (await import('../../node/auto-join/run-auto-join.ts')).runAutoJoin(options, seeds, runOptions);
+}
+
+async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {
+  const hasOtherPeers = (await readInitialPeers(dataDir)).some((peer) => peer.id !== id);
+  logger.info(removal.message);
+  logger.info(`To add it again: ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
 }
 
 /** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */

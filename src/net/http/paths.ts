@@ -66,6 +66,8 @@ export const HEADERS = {
   nodeId: 'raft-node-id',
   /** The random id of the node's data directory. */
   incarnation: 'raft-incarnation',
+  /** What an empty node under `--auto-join` offers for a bootstrap. */
+  bootstrapOffer: 'raft-bootstrap-offer',
   /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
   /** The handshake header between nodes: the sender's identity and the state of its data (`Hello` as JSON). */

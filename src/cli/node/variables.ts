@@ -1,0 +1,39 @@
+// `RAFT_NODE_*`: the flags of `raft node run` as environment variables.
+
+import { createUsageError } from '../../lib/errors.ts';
+
+const PREFIX = 'RAFT_NODE_';
+
+type FlagKinds = Readonly<Record<string, { readonly type: string; readonly hidden?: boolean }>>;
+
+function toVariable(flag: string): string {
+  return `${PREFIX}${flag.toUpperCase().replaceAll('-', '_')}`;
+}
+
+export function hasFlag(argv: readonly string[], flag: string): boolean {
+  return argv.some((word) => word === `--${flag}` || word.startsWith(`--${flag}=`));
+}
+
+/** Returns the arguments that the variables stand for, except for flags that `argv` has. Errors: `usage`. */
+export function readVariables(flags: FlagKinds, argv: readonly string[], env: NodeJS.ProcessEnv): readonly string[] {
+  return Object.entries(flags).flatMap(([flag, { type, hidden }]) => {
+    const value = env[toVariable(flag)] ?? '';
+    if (value === '' || hidden === true || hasFlag(argv, flag)) return [];
+    if (type !== 'boolean') return `--${flag}=${value}`;
+    if (/^(true|1)$/i.test(value)) return `--${flag}`;
+    if (/^(false|0)$/i.test(value)) return [];
+    throw createUsageError(`${toVariable(flag)}: Expected true, false, 1 or 0, not "${value}".`);
+  });
+}
+
+/** Replaces each flag in `message` by its variable, if that is where its value came from. */
+export function nameVariables(message: string, variableArgs: readonly string[]): string {
+  return message.replaceAll(/--([a-z][a-z-]*)/g, (text, flag) =>
+    hasFlag(variableArgs, flag) ? toVariable(flag) : text,
+  );
+}
+
+/** For a command that runs a node in its own process, with the settings of its data directory. */
+export function clearVariables(): void {
+  for (const name of Object.keys(process.env)) if (name.startsWith(PREFIX)) delete process.env[name];
+}

@@ -1,0 +1,28 @@
+// The random token with which an empty volume takes part in a bootstrap, at most once. The caller holds the lock.
+
+import { randomBytes } from 'node:crypto';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import type { Disk } from '../../raft/storage/disk.ts';
+import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
+import { STARTUP_FILE } from '../startup-settings.ts';
+import { TOKEN_BYTES } from './decide.ts';
+
+/** The file is empty once the token is spent. */
+const TOKEN_FILE = 'bootstrap-token';
+
+/** Returns the token of an empty volume, and creates it durably. Undefined if it is spent, or a node has run here. */
+export async function loadToken(disk: Disk): Promise<string | undefined> {
+  if ((await readSmallFile(disk, STARTUP_FILE, SMALL_BODY_BYTES_MAX)) !== undefined) return undefined;
+  const bytes = await readSmallFile(disk, TOKEN_FILE, SMALL_BODY_BYTES_MAX);
+  if (bytes !== undefined) return decodeUtf8(bytes) || undefined;
+  const token = randomBytes(TOKEN_BYTES).toString('hex');
+  await replaceFile(disk, TOKEN_FILE, encodeUtf8(token));
+  return token;
+}
+
+/** Writes nothing unless there is a token, so that a member can start on a full disk. */
+export async function spendToken(disk: Disk): Promise<void> {
+  const bytes = await readSmallFile(disk, TOKEN_FILE, SMALL_BODY_BYTES_MAX);
+  if (bytes !== undefined && bytes.length > 0) await replaceFile(disk, TOKEN_FILE, EMPTY_BYTES);
+}

@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import { parsePeers } from '../../../src/client/addresses.ts';
+import {
+  type Answer,
+  decideBootstrap,
+  decideJoin,
+  formatOffer,
+  INITIAL_MEMBERS_MAX,
+  TOKEN_BYTES,
+  type Volume,
+} from '../../../src/node/auto-join/decide.ts';
+import { checkClusterId } from '../../../src/node/cluster-id.ts';
+
+const PEERS = parsePeers('1=http://n1:1,2=http://n2:1,3=http://n3:1');
+const OTHER_PEERS = parsePeers('1=http://n1:1,2=http://n2:1');
+
+const urlOf = (id: string) => `http://n${id}:1`;
+const node = (id: string, token = `t${id}`, peers = PEERS) => ({ id, token, peers });
+const empty = (id: string, token = `t${id}`, peers = PEERS): Answer => ({
+  type: 'empty',
+  url: urlOf(id),
+  id,
+  offer: formatOffer({ token, peers }),
+});
+const withData = (id: string, clusterId: string): Answer => ({ type: 'data', url: urlOf(id), id, clusterId });
+const silent = (id: string): Answer => ({ type: 'unknown', url: urlOf(id), problem: 'does not answer' });
+const waiting = (text: string) => ({ type: 'wait', reason: expect.stringContaining(text) });
+
+describe('a node with an unspent token', () => {
+  const allEmpty = [empty('1'), empty('2'), empty('3')];
+  const first = decideBootstrap(node('1'), allEmpty);
+  const clusterId = first.type === 'bootstrap' ? first.clusterId : '';
+
+  it('bootstraps if it is the first initial member and all are empty', () => {
+    expect(clusterId).toMatch(/^[0-9a-f]{8}-t1-t2-t3$/);
+    expect(decideBootstrap(node('1'), [...allEmpty, empty('4')])).toEqual(first);
+  });
+
+  it.each(['2', '4'])('leaves the bootstrap to the first member, as node %s', (id) => {
+    expect(decideBootstrap(node(id), allEmpty)).toEqual(waiting('node 1 bootstraps first'));
+  });
+
+  it.each([
+    ['http://n3:1 does not answer', [empty('1'), empty('2'), silent('3')]],
+    ['http://n4:1 does not answer', [...allEmpty, silent('4')]],
+    ['http://n3:1 is not node 3', [empty('1'), empty('2'), { ...empty('2'), url: urlOf('3') }]],
+    ['node 2 has other --peers', [empty('1'), empty('2', 't2', OTHER_PEERS), empty('3')]],
+    ['another process runs as node 1', [empty('1', 'other'), empty('2'), empty('3')]],
+    ['different clusters', [empty('1'), withData('2', clusterId), withData('3', 'other')]],
+  ])('waits: %s', (reason, answers) => {
+    expect(decideBootstrap(node('1'), answers)).toEqual(waiting(reason));
+  });
+
+  it('follows a bootstrap that lists its token, even if another member has gone since', () => {
+    expect(decideBootstrap(node('2'), [withData('1', clusterId), empty('2'), silent('3')])).toEqual(first);
+  });
+
+  it.each([
+    ['a replaced volume', node('2', 'new')],
+    ["another member's token", node('2', 't3')],
+    ['other initial members', node('2', 't2', OTHER_PEERS)],
+    ['an id that is not an initial one', node('4')],
+  ])('never follows a bootstrap with %s', (_name, self) => {
+    expect(decideBootstrap(self, [withData('1', clusterId)])).toEqual({ type: 'cluster-exists' });
+  });
+
+  it('does not bootstrap if all initial members are empty, but a later member has data', () => {
+    expect(decideBootstrap(node('1'), [...allEmpty, withData('5', 'old')])).toEqual({ type: 'cluster-exists' });
+  });
+
+  it('composes a valid cluster id for the most initial members', () => {
+    const ids = Array.from({ length: INITIAL_MEMBERS_MAX }, (_, position) => String(position + 1));
+    const peers = parsePeers(ids.map((id) => `${id}=${urlOf(id)}`).join(','));
+    const token = 'ff'.repeat(TOKEN_BYTES);
+    const answers = ids.map((id) => empty(id, token, peers));
+    const decision = decideBootstrap(node('1', token, peers), answers);
+    expect(checkClusterId(decision.type === 'bootstrap' ? decision.clusterId : '')).toContain(token);
+  });
+});
+
+describe('a node that cannot bootstrap', () => {
+  const identity = { clusterId: 'c', incarnation: 'mine' };
+  const volumeOf = (state: Volume['state']) => ({ state, identity: state === 'empty' ? undefined : identity });
+  const leaderOf = (members: readonly object[], phase = 'stable', clusterId = 'c') =>
+    ({ clusterId, members, configuration: { phase } }) as Parameters<typeof decideJoin>[2];
+
+  it.each([
+    ['empty', [], 'join'],
+    ['empty', [{ id: '2', incarnation: null }], 'rejoin'],
+    ['empty', [{ id: '2', incarnation: 'lost' }], 'rejoin'],
+    ['intact', [], 'rejoin'],
+    ['intact', [{ id: '2', incarnation: null }], 'run'],
+    ['intact', [{ id: '2', incarnation: 'mine' }], 'run'],
+    ['intact', [{ id: '2', incarnation: 'later' }], 'rejoin'],
+    ['damaged', [{ id: '2', incarnation: 'mine' }], 'rejoin'],
+  ] as const)('with a volume that is %s and the members %j: %s', (state, members, type) => {
+    expect(decideJoin('2', volumeOf(state), leaderOf(members))).toEqual({ type });
+  });
+
+  it.each(['empty', 'intact', 'damaged'] as const)('waits for a leader and stable members if %s', (state) => {
+    expect(decideJoin('2', volumeOf(state), undefined)).toEqual(waiting('raft recover plan'));
+    expect(decideJoin('2', volumeOf(state), leaderOf([], 'joint'))).toEqual(waiting('membership change'));
+  });
+
+  it.each(['intact', 'damaged'] as const)('never gives up %s data for another cluster', (state) => {
+    expect(decideJoin('2', volumeOf(state), leaderOf([], 'stable', 'other'))).toEqual(waiting('another cluster'));
+  });
+});
