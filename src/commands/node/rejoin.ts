@@ -9,6 +9,7 @@ import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts'
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
+import { clearVariables } from '../../cli/node/variables.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -132,6 +133,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const machineFlags = flags.machine === undefined ? [] : ['--machine', flags.machine];
     // From here on `raft node run` handles signals. This command must not exit before the node has stopped.
     this.setSignalHandler(() => {});
+    clearVariables();
     await NodeRun.run(['--data-dir', dataDir, ...machineFlags], this.config);
   }
 }
