@@ -1,0 +1,80 @@
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: raft-backup
+  labels:
+    app.kubernetes.io/name: raft-backup
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 20Gi }
+---
+# Saves each committed entry within a second.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: raft-backup
+  labels:
+    app.kubernetes.io/name: raft-backup
+spec:
+  replicas: 1
+  # Only one process may write to the directory.
+  strategy:
+    type: Recreate
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raft-backup
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: raft-backup
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # The backup replays its last state before it exits.
+      terminationGracePeriodSeconds: 120
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: backup
+          image: raft
+          imagePullPolicy: IfNotPresent
+          # A restored cluster is a new one, and needs a new directory, such as /backup/2.
+          command: [raft, backup, /backup/1, --keep, 7d]
+          env:
+            - name: RAFT_SERVER
+              value: https://raft-0.raft:7600,https://raft-1.raft:7600,https://raft-2.raft:7600
+            - name: RAFT_TLS
+              value: /etc/raft/backup.pem
+            - name: NODE_OPTIONS
+              value: --max-old-space-size=1024
+          resources:
+            requests: { cpu: 100m, memory: 512Mi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: backup
+              mountPath: /backup
+            - name: tls
+              mountPath: /etc/raft
+              readOnly: true
+      volumes:
+        - name: backup
+          persistentVolumeClaim:
+            claimName: raft-backup
+        - name: tls
+          secret:
+            secretName: raft-tls
+            defaultMode: 288 # 0440
+            items:
+              - { key: backup.pem, path: backup.pem }

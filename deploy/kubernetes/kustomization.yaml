@@ -1,0 +1,14 @@
+# A cluster of three nodes and its backup. Create the Secrets first: see docs/guides/deploy.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: raft
+resources:
+  - services.yaml
+  - statefulset.yaml
+  - disruption-budget.yaml
+  - backup.yaml
+images:
+  # Build the image with deploy/Dockerfile, and name it here.
+  - name: raft
+    newName: localhost/raft
+    newTag: latest

@@ -1,0 +1,32 @@
+# Gives each pod its name, such as raft-0.raft. The name `raft` resolves to all pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raft
+  labels:
+    app.kubernetes.io/name: raft
+spec:
+  clusterIP: None
+  # No node is ready before it has reached a majority of the others.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: raft
+  ports:
+    - name: https
+      port: 7600
+      targetPort: https
+---
+# For clients: leads only to nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raft-client
+  labels:
+    app.kubernetes.io/name: raft
+spec:
+  selector:
+    app.kubernetes.io/name: raft
+  ports:
+    - name: https
+      port: 7600
+      targetPort: https
