@@ -1,39 +1,64 @@
 /**
  * Makes one file of the program and the Node that runs this script, for Linux machines without Node. Needs a C compiler.
  *
- *   npm run single-file              # writes raft-linux-x64, or the like
+ *   npm run single-file                 # writes raft-linux-x64, or the like
  *   npm run single-file -- FILE
+ *   npm run single-file -- --unpacked   # writes raft-linux-root, the root directory for deploy/Dockerfile
  */
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { execa } from 'execa';
 import { ROOT } from './bundle-program.ts';
 
 const LAUNCHER = join(ROOT, 'scripts/single-file/launcher.c');
-const output = resolve(process.argv[2] ?? `raft-${process.platform}-${process.arch}`);
+const UNPACKED_LAUNCHER = join(ROOT, 'scripts/single-file/unpacked-launcher.c');
+const COMPILER_FLAGS = ['-Os', '-Wall', '-static', '-s'];
+const UNPACKED_DIRECTORY = '/opt/raft';
+
+const { values, positionals } = parseArgs({ options: { unpacked: { type: 'boolean' } }, allowPositionals: true });
+const output = resolve(positionals[0] ?? `raft-linux-${values.unpacked ? 'root' : process.arch}`);
 
 if (process.platform !== 'linux') {
   console.error('The single file is made on Linux, for Linux.');
   process.exit(1);
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'raft-single-file-'));
-try {
-  const tree = join(directory, 'tree');
+await (values.unpacked ? writeRootDirectory() : writeSingleFile());
+
+async function writeSingleFile(): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'raft-single-file-'));
+  try {
+    const tree = join(directory, 'tree');
+    await copyNode(tree);
+    copyProgram(tree);
+    const { hash, megabytes } = joinFiles(tree, directory);
+    const definitions = [`-DHASH="${hash}"`, `-DMEGABYTES=${megabytes}`];
+    await execa('cc', [...COMPILER_FLAGS, `-I${directory}`, ...definitions, '-o', output, LAUNCHER], {
+      // The assembler looks for the content here.
+      cwd: directory,
+      stderr: 'inherit',
+    });
+    console.log(`${output}: ${megabytes} MB, with Node ${process.versions.node}`);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** A container with a read-only root has no place to unpack into, and would hold every file twice. */
+async function writeRootDirectory(): Promise<void> {
+  const tree = join(output, UNPACKED_DIRECTORY);
+  rmSync(tree, { recursive: true, force: true });
   await copyNode(tree);
   copyProgram(tree);
-  const { hash, megabytes } = joinFiles(tree, directory);
-  const definitions = [`-DHASH="${hash}"`, `-DMEGABYTES=${megabytes}`];
-  await execa('cc', ['-Os', '-Wall', '-static', '-s', `-I${directory}`, ...definitions, '-o', output, LAUNCHER], {
-    // The assembler looks for the content here.
-    cwd: directory,
-    stderr: 'inherit',
-  });
-  console.log(`${output}: ${megabytes} MB, with Node ${process.versions.node}`);
-} finally {
-  rmSync(directory, { recursive: true, force: true });
+  for (const path of ['bin', 'var/lib/raft']) mkdirSync(join(output, path), { recursive: true });
+  const flags = [...COMPILER_FLAGS, `-DDIRECTORY="${UNPACKED_DIRECTORY}"`];
+  await execa('cc', [...flags, '-o', join(output, 'bin/raft'), UNPACKED_LAUNCHER], { stderr: 'inherit' });
+  // The container's user is not the owner, and the umask may have excluded others.
+  await execa('chmod', ['-R', 'a+rX', 'bin', 'opt', 'var'], { cwd: output });
+  console.log(`${output}: with Node ${process.versions.node}`);
 }
 
 /** Copies Node without its debug symbols, and the libraries that it needs, with their loader. */
