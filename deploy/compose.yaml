@@ -1,0 +1,56 @@
+# Three nodes on one machine, without TLS: for development. See docs/guides/deploy.md.
+name: raft
+
+x-node: &node
+  image: localhost/raft
+  pull_policy: never
+  command: [node, run]
+  environment:
+    RAFT_NODE_DATA_DIR: /var/lib/raft/data
+    RAFT_NODE_IDENTITY_FROM_HOSTNAME: 'true'
+    RAFT_NODE_AUTO_JOIN: 'true'
+    # The initial members. Do not change this list when you add or remove a node.
+    RAFT_NODE_PEERS: 1=http://raft-0:7600,2=http://raft-1:7600,3=http://raft-2:7600
+    RAFT_NODE_JOIN: http://raft:7600
+    RAFT_NODE_LISTEN: 0.0.0.0:7600
+    RAFT_NODE_ADVERTISE: http://{hostname}:7600
+    # Whoever can reach these containers can read and change everything.
+    RAFT_NODE_INSECURE: 'true'
+    # For `docker compose exec raft-0 raft status` and other commands.
+    RAFT_SERVER: http://raft-0:7600,http://raft-1:7600,http://raft-2:7600
+  networks:
+    default:
+      # This name resolves to all nodes.
+      aliases: [raft]
+  healthcheck:
+    # The image has no curl. Like /readyz, this is a linearizable read.
+    test: [CMD, raft, kv, list, healthcheck/, --limit, '1', --server, 'http://127.0.0.1:7600', --timeout, '2']
+    interval: 10s
+    timeout: 5s
+    start_period: 1m
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+
+services:
+  raft-0:
+    <<: *node
+    hostname: raft-0
+    ports: ['127.0.0.1:7600:7600']
+    volumes: ['raft-0:/var/lib/raft']
+  raft-1:
+    <<: *node
+    hostname: raft-1
+    ports: ['127.0.0.1:7601:7600']
+    volumes: ['raft-1:/var/lib/raft']
+  raft-2:
+    <<: *node
+    hostname: raft-2
+    ports: ['127.0.0.1:7602:7600']
+    volumes: ['raft-2:/var/lib/raft']
+
+volumes:
+  raft-0:
+  raft-1:
+  raft-2:
