@@ -1,0 +1,151 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { commands, problemOf } from '../support/calls.ts';
+
+const DEPLOY = join(import.meta.dirname, '../../deploy');
+
+function readDeployFile(...path: string[]): string {
+  return readFileSync(join(DEPLOY, ...path), 'utf8');
+}
+
+function readKustomization(directory: string) {
+  const kustomization = parse(readDeployFile(directory, 'kustomization.yaml'));
+  const files: string[] = kustomization.resources;
+  const documents = files.flatMap((file) => [...parseAllDocuments(readDeployFile(directory, file))]);
+  return { ...kustomization, objects: documents.map((document) => document.toJS()) };
+}
+
+const base = readKustomization('kubernetes');
+const restore = readKustomization('kubernetes/restore');
+
+function getObject(kind: string, name: string) {
+  const found = [...base.objects, ...restore.objects].find((each) => each.kind === kind && each.metadata.name === name);
+  if (found === undefined) throw new Error(`The manifests have no ${kind} ${name}.`);
+  return found;
+}
+
+function getVariables(container: { env: { name: string; value: string }[] }): Record<string, string> {
+  return Object.fromEntries(container.env.map(({ name, value }) => [name, value]));
+}
+
+function findUnknownVariables(variables: object): string[] {
+  const flags = Object.keys(commands.find(({ id }) => id === 'node:run')?.flags ?? {});
+  const known = flags.map((flag) => `RAFT_NODE_${flag.toUpperCase().replaceAll('-', '_')}`);
+  return Object.keys(variables).filter((name) => name.startsWith('RAFT_NODE_') && !known.includes(name));
+}
+
+/** The value of `--peers` that agrees with the identities which nodes take from these host names. */
+function formatPeers(hosts: readonly string[], advertise = ''): string {
+  return hosts.map((host, ordinal) => `${ordinal + 1}=${advertise.replace('{hostname}', host)}`).join();
+}
+
+describe('the Kubernetes manifests', () => {
+  const statefulSet = getObject('StatefulSet', 'raft').spec;
+  const backup = getObject('Deployment', 'raft-backup').spec;
+  const job = getObject('Job', 'raft-restore').spec;
+  const [node] = statefulSet.template.spec.containers;
+  const variables = getVariables(node);
+
+  it('set only variables that are flags of raft node run', () => {
+    expect(findUnknownVariables(variables)).toEqual([]);
+  });
+
+  it('start all pods at once, and give them names before they are ready', () => {
+    expect(statefulSet.podManagementPolicy).toBe('Parallel');
+    const headless = getObject('Service', statefulSet.serviceName).spec;
+    expect(headless).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+    expect(getObject('Service', 'raft-client').spec.publishNotReadyAddresses).toBeUndefined();
+  });
+
+  it('agree on addresses and ports', () => {
+    const [{ name, containerPort }] = node.ports;
+    expect(variables).toMatchObject({
+      RAFT_NODE_LISTEN: `0.0.0.0:${containerPort}`,
+      RAFT_NODE_ADVERTISE: `https://{hostname}.${statefulSet.serviceName}:${containerPort}`,
+      RAFT_NODE_JOIN: `https://${statefulSet.serviceName}:${containerPort}`,
+      RAFT_NODE_PEERS: formatPeers(['raft-0', 'raft-1', 'raft-2'], variables.RAFT_NODE_ADVERTISE),
+    });
+    for (const service of ['raft', 'raft-client'])
+      expect(getObject('Service', service).spec.ports).toMatchObject([{ port: containerPort, targetPort: name }]);
+  });
+
+  it('probe with TLS, and do not restart a node that waits for the others', () => {
+    const port = node.ports[0].name;
+    expect(node.startupProbe.httpGet).toEqual({ path: '/livez', port, scheme: 'HTTPS' });
+    expect(node.livenessProbe.httpGet).toEqual({ path: '/livez', port, scheme: 'HTTPS' });
+    expect(node.readinessProbe.httpGet).toEqual({ path: '/readyz', port, scheme: 'HTTPS' });
+  });
+
+  it('select the nodes, and not the backup', () => {
+    const { labels } = statefulSet.template.metadata;
+    expect(getObject('Service', 'raft').spec.selector).toEqual(labels);
+    expect(getObject('Service', 'raft-client').spec.selector).toEqual(labels);
+    expect(getObject('PodDisruptionBudget', 'raft').spec.selector.matchLabels).toEqual(labels);
+    for (const other of [backup, job]) expect(other.template.metadata.labels).not.toMatchObject(labels);
+  });
+
+  it('restore from where the backup writes, to where the first node reads', () => {
+    const [{ command, volumeMounts }] = job.template.spec.containers;
+    const getFlag = (flag: string) => command[command.indexOf(flag) + 1];
+    expect(command[3]).toBe(backup.template.spec.containers[0].command[2]);
+    expect(getFlag('--peers')).toBe(formatPeers(['raft-0'], variables.RAFT_NODE_ADVERTISE));
+    const { mountPath, subPath } = volumeMounts[1];
+    expect(mountPath).toBe(`${getFlag('--output')}/node-1`);
+    expect(variables.RAFT_NODE_DATA_DIR).toBe(`${node.volumeMounts[0].mountPath}/${subPath}`);
+    const [claim] = statefulSet.volumeClaimTemplates;
+    expect(getObject('PersistentVolumeClaim', `${claim.metadata.name}-raft-0`).spec).toEqual(claim.spec);
+    expect(restore).toMatchObject({ namespace: base.namespace, images: base.images });
+  });
+
+  describe.each(Object.entries({ node: statefulSet, backup, restore: job }))('the pod of the %s', (_, workload) => {
+    const pod = workload.template.spec;
+    const [container] = pod.containers;
+
+    it('runs a command that exists', () => {
+      expect(container.command[0]).toBe('raft');
+      expect(problemOf(container.command.slice(1).join(' '), 'mentioned')).toBeUndefined();
+    });
+
+    it('is restricted, with a read-only root', () => {
+      expect(pod).toMatchObject({
+        enableServiceLinks: false,
+        securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
+      });
+      expect(container.securityContext).toEqual({
+        allowPrivilegeEscalation: false,
+        readOnlyRootFilesystem: true,
+        capabilities: { drop: ['ALL'] },
+      });
+      expect(readDeployFile('Dockerfile')).toContain(`USER ${pod.securityContext.runAsUser}:`);
+    });
+
+    it("has a node's heap, and as much memory again for buffers", () => {
+      const options = getVariables(container).NODE_OPTIONS;
+      expect(options).toBe(variables.NODE_OPTIONS);
+      const heapGibibytes = Number(options?.split('=')[1]) / 1024;
+      expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
+    });
+  });
+});
+
+describe('the Compose file', () => {
+  const { services } = parse(readDeployFile('compose.yaml'), { merge: true });
+  const hosts = Object.keys(services);
+
+  it.each(hosts)('runs %s as an initial member with its own volume', (host) => {
+    const { hostname, environment, volumes } = services[host];
+    expect(hostname).toBe(host);
+    expect(findUnknownVariables(environment)).toEqual([]);
+    expect(environment.RAFT_NODE_PEERS).toBe(formatPeers(hosts, environment.RAFT_NODE_ADVERTISE));
+    expect(volumes).toEqual([`${host}:/var/lib/raft`]);
+  });
+
+  it.each(hosts)('checks %s without a shell, and publishes it only on loopback', (host) => {
+    const [kind, program, ...words] = services[host].healthcheck.test;
+    expect([kind, program]).toEqual(['CMD', 'raft']);
+    expect(problemOf(words.join(' '), 'complete')).toBeUndefined();
+    expect(services[host].ports).toEqual([expect.stringMatching(/^127\.0\.0\.1:\d+:7600$/)]);
+  });
+});
