@@ -87,3 +87,16 @@ describe.runIf(isPossible)('the single file', () => {
     expect(stderr).toMatch(/could not unpack itself: Permission denied\.\n {2}Set XDG_CACHE_HOME to .* \d+ MB/);
   });
 });
+
+it.runIf(isPossible)('the root directory of the image runs for a user who can write nowhere', () => {
+  const root = temporaryDirectory();
+  const made = spawnSync('npx', ['tsx', 'scripts/single-file.ts', '--unpacked', root], { cwd: ROOT, encoding: 'utf8' });
+  expect(made, made.stderr).toMatchObject({ status: 0 });
+  chmodSync(root, 0o755);
+  const { status, stdout, stderr } = spawnSync(CHROOT, ['--userspec=65532:65532', root, 'raft', 'node', 'run', '-h'], {
+    env: { PATH: '/bin' },
+    encoding: 'utf8',
+  });
+  expect(status, stderr).toBe(0);
+  expect(stdout).toContain('--data-dir');
+});
