@@ -13,8 +13,6 @@ const GIVE_UP_TTL_FRACTION = 2 / 3;
 /** The time between lease checks. It is short because timers stop while the host sleeps, but leases still expire. */
 const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 
-const CLOCK_STEP_MS_MIN = 4 * TICK_INTERVAL_MS.max;
-
 /** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
 
@@ -55,6 +53,8 @@ export interface GrantedLease {
 interface TrackedLease extends GrantedLease {
   /** Returns the time since the last successful renewal was sent. */
   getAgeMs: () => number;
+  /** When that renewal was sent. After a virtual machine was paused, only the wall clock may show the lease's age. */
+  renewedAtWallMs: number;
   holder?: LockHolder | undefined;
   /** The identity of the lease: when it was granted (`beganMs`), and when it acquired its lock (`sinceMs`). */
   times: LeaseTimes;
@@ -78,7 +78,6 @@ export class LeaseKeeper {
   /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
   readonly #unreleasedLeases = new Map<number, TrackedLease>();
   #cancelTimer: (() => void) | undefined;
-  #lastTickWallMs = Number.POSITIVE_INFINITY;
 
   constructor(connection: KvConnection) {
     this.#connection = connection;
@@ -92,6 +91,7 @@ export class LeaseKeeper {
     const tracked: TrackedLease = {
       ...granted,
       times,
+      renewedAtWallMs: this.#connection.clock.wallMs() - granted.getAgeMs(),
       isGone: false,
       isRenewing: false,
       renewalError: undefined,
@@ -171,11 +171,8 @@ export class LeaseKeeper {
   /** Gives up overdue leases, renews those that are due, and schedules the next tick. */
   #tick(): void {
     let nextCheckInMs = Number.POSITIVE_INFINITY;
-    // If a virtual machine was paused, a step of its wall clock may be the only sign. So ask the cluster at once.
     const wallMs = this.#connection.clock.wallMs();
-    const hasClockStepped = wallMs - this.#lastTickWallMs > CLOCK_STEP_MS_MIN;
-    this.#lastTickWallMs = wallMs;
-    let isAnyDue = hasClockStepped;
+    let isAnyDue = false;
     const nearlyDue: TrackedLease[] = [];
     // Leases that were renewed together share a stopwatch. Read it once, or clock reads would dominate the loop.
     const ageByStopwatch = new Map<TrackedLease['getAgeMs'], number>();
@@ -192,8 +189,9 @@ export class LeaseKeeper {
           : Math.min(renewAfterMs / 4, GIVE_UP_TTL_FRACTION * tracked.ttlMs - ageMs),
       );
       if (tracked.isRenewing) continue;
-      isAnyDue ||= ageMs >= renewAfterMs;
-      if (hasClockStepped || ageMs >= renewAfterMs / 2) nearlyDue.push(tracked);
+      const possibleAgeMs = Math.max(ageMs, wallMs - tracked.renewedAtWallMs);
+      isAnyDue ||= possibleAgeMs >= renewAfterMs;
+      if (possibleAgeMs >= renewAfterMs / 2) nearlyDue.push(tracked);
     }
     // Also renew leases that are nearly due, so that later renewals share one request.
     const due = isAnyDue ? nearlyDue : [];
@@ -218,7 +216,8 @@ export class LeaseKeeper {
   }
 
   async #renew(batch: readonly TrackedLease[]): Promise<void> {
-    const getAgeMs = startStopwatch(this.#connection.clock);
+    const { clock } = this.#connection;
+    const renewal = { getAgeMs: startStopwatch(clock), renewedAtWallMs: clock.wallMs() };
     for (const tracked of batch) tracked.isRenewing = true;
     try {
       const options = { timeoutMs: RENEW_TIMEOUT_MS };
@@ -232,9 +231,14 @@ export class LeaseKeeper {
       }
       if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
         await Promise.all(batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)));
-      for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.getAgeMs = getAgeMs;
+      for (const tracked of batch) if (!tracked.abortController.signal.aborted) Object.assign(tracked, renewal);
     } catch (error) {
-      for (const tracked of batch) tracked.renewalError = toRaftError(error);
+      for (const tracked of batch) {
+        tracked.renewalError = toRaftError(error);
+        // Only the cluster can tell a step of the wall clock from a pause. Without its answer, assume the pause.
+        if (clock.wallMs() - tracked.renewedAtWallMs >= tracked.ttlMs)
+          this.#markExpired(tracked, createLeaseLostError(tracked, 'it has expired by the wall clock'));
+      }
     }
     for (const tracked of batch) tracked.isRenewing = false;
   }
