@@ -1,11 +1,13 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
-import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { saveUserEnvironment } from './environment.ts';
 import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
+
+const FLUSH_TIMEOUT_MS = 10_000;
 
 export interface ProgramOptions {
   /** The directory of package.json, as a file URL. */
@@ -22,13 +24,13 @@ export async function main(args: readonly string[], program: ProgramOptions): Pr
   applyNoColor();
   try {
     await run(expandHelpAndVersion(args), toLoadOptions(program));
-    // Skip the flush if the reader has closed standard output, because it would never complete.
-    if (process.stdout.writable) await flush();
   } catch (error) {
     const exitCode =
       getRequestedExitCode(error) ?? reportFailure(await explainUnknownCommand(error, args, program), args);
-    // Flush first: exiting at once would truncate output to a pipe.
-    if (process.stdout.writable) await flush().catch(() => {});
+    // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.
+    const pending = [process.stdout, process.stderr].filter((stream) => stream.writable && stream.writableLength > 0);
+    const flushed = Promise.all(pending.map((stream) => new Promise((resolve) => stream.write('', resolve))));
+    await Promise.race([flushed, sleep(FLUSH_TIMEOUT_MS)]);
     process.exit(exitCode);
   }
 }

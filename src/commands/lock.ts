@@ -140,10 +140,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   #exitLikeChild(exitStatus: ExitStatus): void {
     // Re-raise SIGINT: after Ctrl-C, a shell aborts its script only if the command was killed by that signal.
     if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
-    const exitCode = typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus;
-    // Standard output belongs to the command. A normal exit would flush it, and report its errors.
-    if (this.jsonEnabled()) this.exit(exitCode);
-    process.exit(exitCode);
+    this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
   }
 
   #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock> {

@@ -27,3 +27,9 @@ it.runIf(process.platform === 'linux').each([
   await requested;
   for (const fd of [0, 1, 2]) expect(readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'utf8')).toMatch(/flags:\s*\d*000\d\n/);
 });
+
+it('an error that is larger than its pipe arrives whole', async () => {
+  const flag = `--${'x'.repeat(100_000)}y`;
+  const { stdout } = await execa('sh', ['-c', '"$0" "$@" 2>&1 | cat', process.execPath, PROGRAM, 'status', flag]);
+  expect(stdout.includes(flag)).toBe(true);
+});
