@@ -1,7 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import type { ResponseCounts } from './response-counts.ts';
-import type { AttemptOutcome } from './transport/response-outcome.ts';
-import { GatewayError } from './transport/response-outcome.ts';
+import { type AttemptOutcome, GatewayError } from './transport/response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const TIMER_TOLERANCE_MS = 2;

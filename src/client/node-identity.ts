@@ -57,7 +57,5 @@ export async function fetchNodeIdentity(
 }
 
 function createNotRaftNodeError(url: string, problem = `The server at ${url} is not a Raft node`): RaftError {
-  return new RaftError('configuration', `${problem}.`, {
-    suggestions: ['Check the address.'],
-  });
+  return new RaftError('configuration', `${problem}.`, { suggestions: ['Check the address.'] });
 }

@@ -62,7 +62,8 @@ export async function runLocked(lock: Lock, command: LockedCommand): Promise<Exi
       sendHeartbeat();
       command.onStart();
     };
-    return await runJob(job, lock, buildJobEnvironment(lock, jobId), { ...command, onStart });
+    const env = { ...buildJobEnvironment(lock, jobId), ...command.extraEnv };
+    return await runJob(job, lock, env, { ...command, onStart });
   };
   try {
     const exitStatus = await Promise.race([run(), lockLost]);
@@ -81,12 +82,12 @@ export async function runLocked(lock: Lock, command: LockedCommand): Promise<Exi
 
 /** Runs the command. If it was killed or asked to stop, also stops its descendants, and waits while the lock is held. */
 async function runJob(job: Job, lock: Lock, env: NodeJS.ProcessEnv, command: LockedCommand): Promise<ExitStatus> {
-  const { argv, extraEnv, note } = command;
+  const { argv, note } = command;
   // Node cannot start a process with an ignored signal, but `nohup` can.
   const [file = '', ...args] = IS_UNDER_NOHUP ? ['nohup', '--', ...argv] : argv;
   let child: ChildProcess;
   try {
-    child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...extraEnv } });
+    child = spawn(file, args, { stdio: 'inherit', env });
     if (child.pid === undefined) throw (await once(child, 'error'))[0];
   } catch (error) {
     return reportSpawnFailure(file, error, note);

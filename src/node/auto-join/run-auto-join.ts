@@ -118,8 +118,8 @@ async function tryToJoin(context: Context, node: WaitingNode, state: Volume['sta
   const { id, dataDir, logger } = context.options;
   const { decision, leader } = await askLeader(context, state);
   if (decision.type === 'wait') return void node.setReason(decision.reason);
-  const servers = (leader?.members ?? []).flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
   if (decision.type === 'run') return { join: context.options.join, isJoining: false };
+  const servers = (leader?.members ?? []).flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
   if (decision.type === 'join') return { join: { servers, part: 'voter' }, isJoining: true };
   const credentials = context.tls?.credentials;
   const { oldDataDir, join } = await prepareRejoin({

@@ -189,11 +189,8 @@ function buildNotFoundResponse(key: string): RouteResponse {
 /** Builds a 412 response. `index` is the item's current index; undefined if that is unknown or there is no item. */
 function buildPreconditionFailed(key: string, index: number | undefined, explanation = ''): RouteResponse {
   const currentEtagNote = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
-  const error = new RaftError(
-    'answered-no',
-    `The condition for "${key}" does not hold.${currentEtagNote}${explanation}`,
-  );
-  const response = buildErrorResponse(error, PRECONDITION_FAILED);
+  const message = `The condition for "${key}" does not hold.${currentEtagNote}${explanation}`;
+  const response = buildErrorResponse(new RaftError('answered-no', message), PRECONDITION_FAILED);
   return index === undefined ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
 
