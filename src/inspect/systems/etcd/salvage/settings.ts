@@ -28,7 +28,7 @@ export const EMPTY_SETTINGS: SavedSettings = {
 
 const [USER_ADD_FIELD, CHANGE_PASSWORD_FIELD] = [1100, 1103];
 
-export function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): boolean {
+function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): boolean {
   return names.every((name) => buckets.has(name));
 }
 
@@ -107,7 +107,7 @@ export function encodeUint64BE(value: bigint): Uint8Array {
 }
 
 /** Returns the TTL of each lease by its ID. */
-export function decodeLeases(saved: SavedSettings | undefined): Map<bigint, bigint> {
+function decodeLeases(saved: SavedSettings | undefined): Map<bigint, bigint> {
   // leasepb.Lease: ID = 1, TTL = 2.
   const leases = (saved?.buckets.get('lease') ?? []).flatMap(({ value }) => ProtoMessage.decode(value) ?? []);
   return new Map(leases.map((lease) => [lease.getUint64(1), lease.getUint64(2)]));
