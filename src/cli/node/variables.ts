@@ -26,6 +26,12 @@ export function readVariables(flags: FlagKinds, argv: readonly string[], env: No
   });
 }
 
+/** Lists the variables that stand for no flag. They are only worth a warning: Kubernetes adds some for each service. */
+export function listUnknownVariables(flags: FlagKinds, env: NodeJS.ProcessEnv): readonly string[] {
+  const known = [...Object.keys(flags), 'json'].map(toVariable);
+  return Object.keys(env).filter((name) => name.startsWith(PREFIX) && !known.includes(name));
+}
+
 /** Replaces each flag in `message` by its variable, if that is where its value came from. */
 export function nameVariables(message: string, variableArgs: readonly string[]): string {
   return message.replaceAll(/--([a-z][a-z-]*)/g, (text, flag) =>

@@ -11,7 +11,7 @@ import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { fillPlaceholders, parseHostIdentity } from '../../cli/node/host-identity.ts';
 import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
-import { hasFlag, nameVariables, readVariables } from '../../cli/node/variables.ts';
+import { hasFlag, listUnknownVariables, nameVariables, readVariables } from '../../cli/node/variables.ts';
 import {
   type HostPort,
   parseHostPort,
@@ -231,6 +231,8 @@ its variable.`;
     });
     const logger = createSafeLogger(this.#createLogger(flags['output-file']));
     if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
+    for (const name of listUnknownVariables(NodeRun.flags, process.env))
+      logger.warn(`${name} is not a setting, and is ignored.`);
     const stopController = new AbortController();
     void this.#waitForStopRequest(flags.supervised).then((reason) => {
       logger.info(`stopping: ${reason}`);

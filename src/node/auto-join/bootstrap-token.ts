@@ -1,15 +1,34 @@
 // The random token with which an empty volume takes part in a bootstrap, at most once. The caller holds the lock.
 
 import { randomBytes } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
+import { LOCK_FILE, LOG_DIRECTORY } from '../../raft/storage/layout.ts';
 import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
 import { STARTUP_FILE } from '../startup-settings.ts';
 import { TOKEN_BYTES } from './decide.ts';
 
 /** The file is empty once the token is spent. */
 const TOKEN_FILE = 'bootstrap-token';
+
+/** What a volume may have before a node has run on it. Hidden files belong to storage drivers. */
+const BLANK_VOLUME_PATTERN = new RegExp(`^(\\.|lost\\+found$|${LOG_DIRECTORY}$|${LOCK_FILE}|${TOKEN_FILE})`);
+
+/**
+ * Throws `configuration` if a directory without a node's data has other files. The path is then probably wrong, such as
+ * the parent of the data directory, and the node would start an empty cluster or move those files aside.
+ */
+export async function requireBlankVolume(directory: string): Promise<void> {
+  const names = await readdir(directory);
+  const stranger = names.find((name) => !BLANK_VOLUME_PATTERN.test(name));
+  if (stranger === undefined || names.includes(STARTUP_FILE) || names.includes(TOKEN_FILE)) return;
+  throw new RaftError('configuration', `${directory} has no data of a node, but is not empty: it has ${stranger}.`, {
+    suggestions: ['Check --data-dir. With --auto-join, a new node needs an empty directory.'],
+  });
+}
 
 /** Returns the token of an empty volume, and creates it durably. Undefined if it is spent, or a node has run here. */
 export async function loadToken(disk: Disk): Promise<string | undefined> {

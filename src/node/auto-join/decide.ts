@@ -48,7 +48,9 @@ export function decideBootstrap(
   if (clusterId !== undefined)
     return listsToken(clusterId, self) ? { type: 'bootstrap', clusterId } : { type: 'cluster-exists' };
   const unknown = answers.find((each) => each.type === 'unknown');
-  if (unknown !== undefined) return waitToBootstrap(`${unknown.url} ${unknown.problem}`);
+  const isBehindJoin = !self.peers.some(({ url }) => url === unknown?.url);
+  if (unknown !== undefined)
+    return waitToBootstrap(`${unknown.url}${isBehindJoin ? ', an address of --join,' : ''} ${unknown.problem}`);
   const digest = digestPeers(self.peers);
   const tokens: string[] = [];
   for (const { id, url } of self.peers) {

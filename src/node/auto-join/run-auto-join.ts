@@ -11,7 +11,7 @@ import { loadNodeTls } from '../node-tls.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { prepareRejoin } from '../recovery/rejoin.ts';
 import { RECOVERY_INTERVAL_MS_MIN, type RunNodeOptions, runNode } from '../run-node.ts';
-import { loadToken, spendToken } from './bootstrap-token.ts';
+import { loadToken, requireBlankVolume, spendToken } from './bootstrap-token.ts';
 import { decideBootstrap, decideJoin, formatOffer, type Volume } from './decide.ts';
 import { fetchAnswers, findLeader, type Seeds } from './survey.ts';
 import { serveWhileWaiting, type WaitingNode } from './waiting-node.ts';
@@ -82,6 +82,7 @@ async function hasData(disk: Disk): Promise<boolean> {
 /** Returns once the volume is initialized as that of an initial member, or is known never to become one. */
 async function waitToBootstrap({ options, seeds, tls, signal }: Context, node: WaitingNode): Promise<void> {
   const { id, name, dataDir: directory, logger } = options;
+  await requireBlankVolume(directory);
   const token = await loadToken(node.disk);
   if (token === undefined) return;
   const self = { id, peers: seeds.peers, token };

@@ -1,3 +1,4 @@
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -14,6 +15,18 @@ it('a node runs from variables alone, and a flag overrides its variable', async 
   const node = startRaft(['node', 'run', '--name', 'seven'], { env });
   await node.line(/seven \(7\) listens on/).finally(() => node.child.kill('SIGTERM'));
   expect(await node.ended).toMatchObject({ code: 0, stdout: expect.stringContaining('bootstrapped') });
+});
+
+it('--auto-join refuses a directory that has other files, and a misspelt variable gets a warning', async () => {
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'data'));
+  const env = { RAFT_NODE_ID: '1', RAFT_NODE_PEERS: `1=${await unusedUrl()}`, RAFT_NODE_DATADIR: 'data' };
+  expect(await raft(['node', 'run', '--auto-join', '--data-dir', directory], { env })).toMatchObject({
+    code: 78,
+    stdout: expect.stringContaining('RAFT_NODE_DATADIR is not a setting'),
+    stderr: expect.stringContaining('is not empty: it has data.'),
+  });
+  expect(readdirSync(directory)).toEqual(['data']);
 });
 
 it.each([
