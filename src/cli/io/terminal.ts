@@ -1,10 +1,10 @@
 import { escapeControlCharacters, escapeMultilineText } from '../../lib/text/terminal-escape.ts';
 
-/** Whether a command can show a full-screen UI. False under CI, where Ink (the terminal UI library) draws nothing. */
+/** Whether a command can show a full-screen UI. Its layout needs WebAssembly, which `node --jitless` disables. */
 export function canUseFullScreen(): boolean {
   const { CI, CONTINUOUS_INTEGRATION, TERM } = process.env;
   const isInteractive = CI === undefined && CONTINUOUS_INTEGRATION === undefined && TERM !== 'dumb';
-  return isInteractive && process.stdin.isTTY && process.stdout.isTTY;
+  return isInteractive && 'WebAssembly' in globalThis && process.stdin.isTTY && process.stdout.isTTY;
 }
 
 type Stream = Pick<NodeJS.WriteStream, 'isTTY'>;

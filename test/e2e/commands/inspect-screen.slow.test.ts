@@ -121,15 +121,11 @@ describe('raft log inspect on a terminal', () => {
     expect(terminal.raw).not.toMatch(/\u001b\[[0-9;]*[1-9][0-9;]*m/);
   });
 
-  it('draws without WebAssembly too, and gives the terminal back', async () => {
+  it('prints the log as text without WebAssembly', async () => {
     const terminal = inspect(damagedLog(), [], { env: { NODE_OPTIONS: '--jitless' } });
-    await terminal.shows(/299 entries, 1 damage$/m);
-    terminal.type(':222\r');
-    await terminal.shows(at(222));
-    terminal.type('s');
-    await terminal.shows(/no state/);
-    terminal.type('q');
-    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
+    await terminal.left();
+    expect(terminal.raw).toContain('checksum-mismatch');
+    expect(terminal.raw).not.toContain('[?1049h');
   });
 
   it('opens no screen on a file that is no log, on a terminal that can do nothing, and where CI is set', async () => {

@@ -39,6 +39,9 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   added: [GREEN],
 };
 
+/** The colours of `dim`, `note` and `fatal`, as Ink names them. */
+export const BORDER_COLOURS = { dim: 'ansi256(243)', note: 'ansi256(166)', fatal: 'ansi256(196)' } as const;
+
 export function toAnsiText(line: Line): string {
   return line.map(({ text, style }) => (text === '' ? '' : applyCodes(text, STYLE_CODES[style]))).join('');
 }

@@ -131,6 +131,6 @@ export function fitLines(lines: readonly Line[], count: number, columns: number)
   return Array.from({ length: count }, (_, i) => truncateLine(lines[i] ?? EMPTY_LINE, columns));
 }
 
-function measureLine(spans: Line): number {
+export function measureLine(spans: Line): number {
   return spans.reduce((width, { text }) => width + measureText(text), 0);
 }

@@ -3,7 +3,7 @@ import { justifyLine, type Line, line, span, type TerminalSize } from './line.ts
 import { wrapParagraph } from './text-width.ts';
 
 /** A text that fills the screen, such as the help. It scrolls if it is too long. */
-export interface Page {
+export interface PageText {
   readonly lines: readonly Line[];
   /** Lines that are always visible below the text. */
   readonly legend: readonly Line[];
@@ -11,15 +11,17 @@ export interface Page {
   readonly keyHints: { readonly scroll: string; readonly back: string };
 }
 
+export type Page = PageText;
+
 /** Returns the largest scroll position that leaves no blank space below the text. */
-export function getPageScrollMax(page: Page, size: TerminalSize): number {
-  return Math.max(0, page.lines.length - countTextRows(page, size));
+export function getPageScrollMax(page: PageText, size: TerminalSize): number {
+  return Math.max(0, page.lines.length - measurePage(size).rows);
 }
 
 /** Renders the page from line `top` on. The last line is `status`, or else the key hints. */
-export function renderPage(page: Page, size: TerminalSize, top: number, status?: Line): readonly Line[] {
+export function renderPage(page: PageText, size: TerminalSize, top: number, status?: Line): readonly Line[] {
   const { lines, legend, keyHints } = page;
-  const shown = lines.slice(top, top + countTextRows(page, size));
+  const shown = lines.slice(top, top + measurePage(size).rows);
   const fitsOnScreen = shown.length === lines.length;
   const position = fitsOnScreen ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
   const keyHint = fitsOnScreen ? keyHints.back : `${keyHints.scroll}, ${keyHints.back}`;
@@ -27,9 +29,9 @@ export function renderPage(page: Page, size: TerminalSize, top: number, status?:
 }
 
 /** Returns the first visible line after a key press, or undefined if the key does not scroll. */
-export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key): number | undefined {
+export function scrollPage(page: PageText, size: TerminalSize, top: number, key: Key): number | undefined {
   const topMax = getPageScrollMax(page, size);
-  const screenful = Math.max(1, countTextRows(page, size) - 1);
+  const screenful = Math.max(1, measurePage(size).rows - 1);
   const clamp = (line: number) => Math.max(0, Math.min(line, topMax));
   switch (getKeyName(key)) {
     case 'j':
@@ -55,12 +57,13 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
   }
 }
 
-/** Counts the rows left after the legend, the status line, and a last row that stays empty to prevent flicker. */
-function countTextRows({ legend }: Page, { rows }: TerminalSize): number {
-  return Math.max(1, rows - 2 - legend.length);
+/** Returns the space for the text of a page: the screen without the frame and the status bar. */
+export function measurePage({ columns, rows }: TerminalSize): TerminalSize {
+  return { columns: Math.max(1, columns - 4), rows: Math.max(1, rows - 3) };
 }
 
-export function buildHelpPage(keys: readonly KeyHelp[], legend: readonly Line[], { columns }: TerminalSize): Page {
+/** `columns` is the width of the text, as `measurePage` returns it. */
+export function buildHelpPage(keys: readonly KeyHelp[], legend: readonly Line[], { columns }: TerminalSize): PageText {
   const keysWidth = Math.max(...keys.map(([keyNames]) => keyNames.length)) + 2;
   const lines = keys.flatMap(([keyNames, description]) =>
     wrapParagraph(description, Math.max(1, columns - keysWidth)).map(

@@ -13,7 +13,7 @@ export interface ScreenHandlers {
 
 /** Gives a view the screen and the keyboard until `finish` or `fail`. Needs a terminal, and always restores it. */
 export class ScreenSession<Result> {
-  readonly canvas = new Canvas((error) => this.fail(error));
+  readonly canvas = new Canvas();
   readonly #result: Promise<Result>;
   #resolve: (result: Result) => void = () => {};
   #reject: (error: unknown) => void = () => {};

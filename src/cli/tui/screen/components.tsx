@@ -1,0 +1,148 @@
+// The building blocks of the full-screen views. Ink computes their sizes and positions, and draws their borders.
+
+import { Box, type BoxProps, type DOMElement, measureElement, Transform } from 'ink';
+import { type ReactNode, useLayoutEffect, useRef, useState } from 'react';
+import { BORDER_COLOURS, toAnsiText } from './ansi-styles.ts';
+import {
+  isTooSmall,
+  type Line,
+  line,
+  measureLine,
+  span,
+  type TerminalSize,
+  TOO_SMALL_LINE,
+  truncateLine,
+} from './line.ts';
+import { measurePage, type PageText } from './page-view.ts';
+
+/** Prepared lines, or a function that prepares them for the space that the layout provides. */
+type Content = readonly Line[] | ((size: TerminalSize) => readonly Line[]);
+
+interface ScreenProps {
+  readonly size: TerminalSize;
+  /** The last row: keys, a prompt or a message. */
+  readonly status: Line;
+  readonly statusRight?: Line | undefined;
+  readonly children?: ReactNode;
+}
+
+/** Fills the terminal with its children, from top to bottom, and a status bar. */
+export function Screen({ size, status, statusRight = [], children }: ScreenProps): ReactNode {
+  if (isTooSmall(size)) return <Rows height={size.rows}>{[TOO_SMALL_LINE]}</Rows>;
+  return (
+    <Box width={size.columns} height={size.rows} flexDirection="column">
+      <Box height={size.rows - 1} flexDirection="column">
+        {children}
+      </Box>
+      <Box columnGap={statusRight.length === 0 ? 0 : 1}>
+        <Rows flexGrow={1} height={1}>
+          {[status]}
+        </Rows>
+        <Label text={statusRight} />
+      </Box>
+    </Box>
+  );
+}
+
+interface PanelProps extends BoxProps {
+  readonly title: Line;
+  readonly titleRight?: Line | undefined;
+  /** Text in the bottom border, such as a legend. */
+  readonly footer?: Line | undefined;
+  readonly tone?: keyof typeof BORDER_COLOURS | undefined;
+  readonly children: Content;
+}
+
+/** A titled frame, which takes 2 rows and 4 columns. Without `height` or `width`, it shares the space that is left. */
+export function Panel({ title, titleRight, footer, tone = 'dim', children, ...box }: PanelProps): ReactNode {
+  const isFixed = box.height !== undefined || box.width !== undefined;
+  return (
+    <Box flexDirection="column" {...(isFixed ? { flexShrink: 0 } : { flexGrow: 1, flexBasis: 0 })} {...box}>
+      <Box flexGrow={1} paddingX={1} borderStyle="round" borderColor={BORDER_COLOURS[tone]}>
+        <Rows flexGrow={1}>{children}</Rows>
+      </Box>
+      <Box position="absolute" width="100%" height="100%" paddingX={1} flexDirection="column">
+        <Box flexGrow={1} justifyContent="space-between">
+          <Label text={addMargins(title)} flexShrink={1} />
+          <Label text={addMargins(titleRight)} />
+        </Box>
+        <Box>
+          <Label text={addMargins(footer)} flexShrink={1} />
+        </Box>
+      </Box>
+    </Box>
+  );
+}
+
+/** A panel in the middle of the screen. It covers the children of `Screen` that come before it. */
+export function Dialog({ children, ...panel }: PanelProps & { readonly children: readonly Line[] }): ReactNode {
+  const width = Math.max(...[panel.title, ...children].map(measureLine)) + 4;
+  return (
+    <Box position="absolute" width="100%" height="100%" alignItems="center" justifyContent="center">
+      <Box width={width} height={children.length + 2}>
+        <Rows position="absolute" width="100%" height="100%">
+          {({ columns, rows }) => Array.from({ length: rows }, () => line(' '.repeat(columns)))}
+        </Rows>
+        <Panel tone="note" {...panel}>
+          {children}
+        </Panel>
+      </Box>
+    </Box>
+  );
+}
+
+interface PageProps extends Pick<PanelProps, 'title'> {
+  readonly page: PageText;
+  readonly size: TerminalSize;
+  /** The first visible line. */
+  readonly top: number;
+  /** Replaces the key hints. */
+  readonly status?: Line | undefined;
+}
+
+/** A screen with one scrolling text, such as the help. */
+export function Page({ title, page: { lines, legend, keyHints }, size, top, status }: PageProps): ReactNode {
+  const shown = lines.slice(top, top + measurePage(size).rows);
+  const fits = shown.length === lines.length;
+  const position = fits ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
+  return (
+    <Screen size={size} status={status ?? line(fits ? keyHints.back : `${keyHints.scroll}, ${keyHints.back}`, 'dim')}>
+      <Panel title={title} titleRight={line(position, 'dim')} footer={legend.flat()}>
+        {shown}
+      </Panel>
+    </Screen>
+  );
+}
+
+/** Lines without a frame, cut to the size of their box. Without `flexGrow`, the box is as high as the lines. */
+export function Rows({ children, ...box }: BoxProps & { readonly children: Content }): ReactNode {
+  const ref = useRef<DOMElement>(null);
+  const [{ width, height }, setSize] = useState({ width: 0, height: 0 });
+  useLayoutEffect(() => setSize(measureElement(ref.current as DOMElement)), []);
+  const isPrepared = typeof children !== 'function';
+  const prepare = isPrepared ? () => children : children;
+  const lines = width > 0 && height > 0 ? prepare({ columns: width, rows: height }).slice(0, height) : [];
+  // Ink gets placeholders to measure, because measuring text is slow, and Ink caches each measured text forever.
+  return (
+    <Box ref={ref} flexShrink={0} height={isPrepared && !box.flexGrow ? children.length : undefined} {...box}>
+      <Box position="absolute">
+        <Transform transform={(_, i) => toAnsiText(truncateLine(lines[i] ?? [], width))}>
+          {lines.map(() => ' ').join('\n')}
+        </Transform>
+      </Box>
+    </Box>
+  );
+}
+
+function Label({ text, ...box }: BoxProps & { readonly text: Line }): ReactNode {
+  if (text.length === 0) return <Box height={1} />;
+  return (
+    <Rows width={measureLine(text)} {...box}>
+      {[text]}
+    </Rows>
+  );
+}
+
+function addMargins(text: Line = []): Line {
+  return measureLine(text) === 0 ? [] : [span(' '), ...text, span(' ')];
+}
