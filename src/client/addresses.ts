@@ -69,7 +69,7 @@ export function parseNodeUrls(text: string, scheme?: Scheme, parseUrl = parseNod
 export function parsePeers(text: string, scheme?: Scheme): readonly PeerAddress[] {
   const peers = splitAddresses(text).map((each) => parsePeer(each, scheme));
   if (peers.length > MEMBERS_MAX)
-    throw createUsageError(`A cluster has at most ${MEMBERS_MAX} members, not ${peers.length}.`);
+    throw createUsageError(`A cluster can have at most ${MEMBERS_MAX} members, not ${peers.length}.`);
   for (const field of ['id', 'url'] as const) {
     const values = peers.map((peer) => peer[field]);
     const repeated = values.find((value, position) => values.indexOf(value) !== position);

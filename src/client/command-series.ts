@@ -62,5 +62,5 @@ async function* encodeAndValidate(commands: Commands): AsyncGenerator<Uint8Array
 export function validateCommandLength({ length }: Uint8Array): void {
   if (length === 0) throw new RaftError('bad-request', 'A command must have at least one byte.');
   if (length > COMMAND_BYTES_MAX)
-    throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${length}.`);
+    throw new RaftError('too-large', `A command can have at most ${COMMAND_BYTES_MAX} bytes, not ${length}.`);
 }

@@ -108,7 +108,7 @@ export function assertOneCluster(reports: readonly ServerReport[]): void {
     throw new RaftError(
       'configuration',
       `${sameClusterReport.server} and ${otherClusterReport.server} belong to different clusters. Nothing was changed.`,
-      { suggestions: ['Name nodes of one cluster.'] },
+      { suggestions: ['Specify nodes of a single cluster.'] },
     );
 }
 

@@ -219,7 +219,7 @@ class ResumableWatch {
       lastFreshAtMs = performance.now();
       this.#lastProgressAtMs = lastFreshAtMs;
     }
-    return toConnectionFailure(server, new Error('it ended the watch'));
+    return toConnectionFailure(server, new Error('it closed the watch'));
   }
 
   /** Appends a change to `entryChanges`. After the entry's last change, empties the buffer and returns its content. */
@@ -362,7 +362,7 @@ function toConnectionFailure(server: string, error: unknown): ServerFailure {
 function createStaleServerFailure(server: string, knowsLeader: boolean): ServerFailure {
   const message = knowsLeader
     ? `${server} is behind the other servers.`
-    : `${server} knows no leader, and may be behind the other servers.`;
+    : `${server} has no leader, and may be behind the other servers.`;
   const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows which nodes are down'] });
   return { server, error, reportedBy: 'client' };
 }

@@ -160,7 +160,7 @@ export function createNotUpgradedError(
   oldNodes: readonly string[],
   unresponsiveNodes: readonly string[] = [],
 ): RaftError {
-  const message = `Not every node can do this: ${describeLaggingNodes(oldNodes, unresponsiveNodes)}. Nothing was done.`;
+  const message = `Not every node supports this: ${describeLaggingNodes(oldNodes, unresponsiveNodes)}. Nothing was done.`;
   return new RaftError('unsupported', message, { suggestions: ['raft status   # shows the version of each node'] });
 }
 

@@ -103,7 +103,7 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
     const detail =
       evidence.sizeWithoutBitFlip === undefined
         ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
-        : `${frameLabel} has one wrong bit, from an interrupted write or from later damage`;
+        : `${frameLabel} has one flipped bit, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };
   }
   if (evidence.nextIndex !== undefined) return classifyMidLogDamage(evidence, frameLabel);

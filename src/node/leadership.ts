@@ -56,7 +56,7 @@ export class Leadership {
     const finished = new AbortController();
     void Promise.all(this.#runs.values()).then(() => finished.abort());
     await sleep(STOP_WAIT_MS, finished.signal);
-    if (!finished.signal.aborted) this.#logger.warn('A task of whileLeader ignores its signal. The node stops anyway.');
+    if (!finished.signal.aborted) this.#logger.warn('A whileLeader task ignores its signal. The node stops anyway.');
   }
 
   async #run(
@@ -72,7 +72,7 @@ export class Leadership {
         return;
       } catch (error) {
         if (signal.aborted) return;
-        this.#logger.warn(`A task of whileLeader failed, and will run again: ${getErrorMessage(error)}`);
+        this.#logger.warn(`A whileLeader task failed, and will run again: ${getErrorMessage(error)}`);
         await sleep(RETRY_DELAY_MS, signal);
       }
     }

@@ -247,7 +247,7 @@ function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger)
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
       ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
     ];
-    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`);
+    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network has healed' : activeFaults.join(', ')}`);
   };
   watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
   reload();
@@ -273,7 +273,7 @@ function scheduleTransferBeforeExpiry(server: Server, credentials: Credentials, 
     const expiresSoon =
       endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
     if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
-    logger.warn('The certificate of this node expires, so it hands over the leadership.');
+    logger.warn("This node's certificate is about to expire, so it is transferring leadership.");
     // If the transfer fails, the next check retries it.
     server.transferLeadership(null).then(
       () => {

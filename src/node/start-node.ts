@@ -144,7 +144,7 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
   const failure = await Promise.race([ready, ended]);
   signal?.removeEventListener('abort', requestStop);
   if (failure !== undefined || stopController.signal.aborted)
-    throw (await ended) ?? new RaftError('stopping', 'The start of the node was cancelled.');
+    throw (await ended) ?? new RaftError('stopping', 'Node startup was cancelled.');
   return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop };
 }
 

@@ -9,7 +9,7 @@ it.each([
   [301, 'redirects'],
   [401, 'denies access'],
   [413, 'of this size'],
-  [429, 'limits the rate'],
+  [429, 'rate-limits'],
   [404, 'is not a Raft node'],
 ])('names the cause of HTTP status %i', (status, cause) => {
   expect(() => classifyQueryResult(SERVER, answer(status))).toThrow(cause);

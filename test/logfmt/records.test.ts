@@ -70,7 +70,7 @@ describe('the state file', () => {
 
   it('is not read where it is another kind of file, of another version, or beyond what a node counts with', () => {
     expect(decodeHardState(encodeCommitHint(logIndex(3)))).toMatchObject({
-      detail: expect.stringContaining('mark'),
+      detail: expect.stringContaining('magic number'),
     });
     const bytes = encodeHardState(state);
     const markAndVersion = 0x0000_0002_5453_4652n;

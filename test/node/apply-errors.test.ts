@@ -128,7 +128,7 @@ it('a caller in the process, and the client of a series, hear of it too', async 
   expect(answers).toEqual(['good']);
 });
 
-it('a server fails at the command again until apply is corrected, and then applies it once', async () => {
+it('a server fails at the command again until apply is fixed, and then applies it once', async () => {
   const directory = temporaryDirectory();
   const indexes: number[] = [];
   const [first] = await start(directory, [untyped(fails, indexes)]);

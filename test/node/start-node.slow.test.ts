@@ -272,7 +272,7 @@ describe('whileLeader', () => {
       if (++runCount === 1) throw new Error('no database');
     });
     await eventually('it runs again', () => (runCount === 2 ? true : undefined));
-    expect(warnings).toContain('A task of whileLeader failed, and will run again: no database');
+    expect(warnings).toContain('A whileLeader task failed, and will run again: no database');
   });
 });
 

@@ -61,7 +61,7 @@ export async function judgeWreck(trial: Trial, directory: string): Promise<Judge
   const mustBeComplete = trial.log === 'intact' && (hasBackup || truth.isLogFromBirth);
   const report = await salvage(inputs, { output, dropsDoubtful: false }).catch((error: Error) => error);
   if (report instanceof Error) {
-    const isRefusal = report.message.startsWith('No key of etcd') && !mustBeComplete && !existsSync(output);
+    const isRefusal = report.message.startsWith('No etcd keys') && !mustBeComplete && !existsSync(output);
     const counts = { undetectedCount: 0, exposedCount: 0, needlessDoubtCount: 0, trueCount };
     return { ...counts, faults: isRefusal ? [] : [`${report.stack}`], isComplete: false, rightKeys: [] };
   }

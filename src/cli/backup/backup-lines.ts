@@ -40,11 +40,11 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'deleted':
       return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${pluralize(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
     case 'kept':
-      return `Keeping the history before index ${event.index} until both clocks call it old: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
+      return `Keeping the history before index ${event.index} until it is old enough by both clocks: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
       return `The last state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
     case 'snapshot-failed':
-      return `Could not save a snapshot, and will try again: ${escapeControlCharacters(event.reason)}`;
+      return `Could not save a snapshot (will retry): ${escapeControlCharacters(event.reason)}`;
     case 'not-replayed':
       return `The entries are saved, but not replayed as a test. ${escapeControlCharacters(event.reason)}`;
     case 'waiting':
@@ -78,8 +78,8 @@ export function renderBackupVerifyResult(result: BackupVerifyResult): string {
     return [...problems.map(escapeControlCharacters), '', 'This is left:', renderBackupContents(result)].join('\n');
   const hashSummary =
     matchedHashCount === 0
-      ? 'No state was compared with that of a node.'
-      : `The replayed state equals that of the nodes at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
+      ? "The state was not compared with any node's."
+      : `The replayed state matches the nodes' state at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
   return `${renderBackupContents(result)}\nAll files are intact. ${hashSummary}`;
 }
 

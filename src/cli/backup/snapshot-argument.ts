@@ -22,11 +22,11 @@ export const snapshotArgument = {
 };
 
 export const pointInTimeFlags = {
-  at: createIndexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
+  at: createIndexOrTimeFlag('For a backup, use the state at this time or index. Default: the latest.'),
   index: integerFlag({
     min: 1,
     max: INDEX_MAX,
-    description: 'Of a backup, take the state after this index.',
+    description: 'For a backup, use the state after this index.',
     helpValue: 'INDEX',
     exclusive: ['at'],
   }),
@@ -56,7 +56,7 @@ export async function loadSnapshotArgument(
     // Only a check: this throws if another machine wrote the snapshot, or if `machine` lacks an enabled command.
     if (machine !== undefined) new (await import('../../operate/backup/replay.ts')).BackupReplay(snapshot, machine);
     if (pointInTime === undefined) return snapshot;
-    throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);
+    throw createUsageError(`${path} contains only one state. --at and --index need a directory from raft backup.`);
   }
   if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
   const timeNote = describeTimeFlags({ at });

@@ -88,7 +88,7 @@ export const serverFlags = {
     parse: async (text, command) =>
       parseNodeUrls(text, getTlsFilesFromEnv() === undefined ? inferDefaultScheme(command) : 'https'),
   })(),
-  tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
+  tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or the one in the cluster directory.'),
 };
 
 /** The flags of a command that sends requests to a cluster. */

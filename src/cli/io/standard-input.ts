@@ -173,7 +173,7 @@ async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerato
     yield encodeUtf8(decoder.decode());
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
-    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
+    throw createUsageError('Standard input looks like UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   }
 }
 

@@ -56,7 +56,7 @@ export async function readValueArgument(argument: string): Promise<string> {
   if (text !== undefined) return text;
   if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   throw createUsageError(
-    `Standard input is not UTF-8, first in line ${findNonUtf8Line(bytes)}. The key-value store holds text only.`,
+    `Standard input is not UTF-8 at line ${findNonUtf8Line(bytes)}. The key-value store holds text only.`,
     ['Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).'],
   );
 }

@@ -39,7 +39,7 @@ export const transactionFlags = {
 export function parseTransactionInput(bytes: Uint8Array): Transaction {
   const json = tryParseJson(decodeTextFile(bytes)?.trim());
   if (json === undefined) throw createInvalidTransactionError(describeInvalidJson(bytes));
-  if (!isRecord(json)) throw createInvalidTransactionError('it is not an object in JSON');
+  if (!isRecord(json)) throw createInvalidTransactionError('it is not a JSON object');
   const parsed = parseTxn(json);
   if (parsed.ok) return parsed.command;
   const { message } = parsed.problem;

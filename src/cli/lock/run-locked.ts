@@ -46,7 +46,7 @@ export async function runLocked(lock: Lock, command: LockedCommand): Promise<Exi
   const computeMsUntilKill = () => lock.remainingMs() - graceMs;
   const isLockLost = () => lock.remainingMs() === 0 || lock.signal.aborted;
   const watchdog = new WatchdogProcess(() => {
-    if (!isLockLost()) note('The guard process has ended. If raft lock is killed now, the command goes on.');
+    if (!isLockLost()) note('The guard process has exited. If raft lock is killed now, the command keeps running.');
   });
   const sendHeartbeat = () =>
     watchdog.sendHeartbeat({ mark: jobId, pids: job.pruneExitedPids(), graceMs, killInMs: computeMsUntilKill() });

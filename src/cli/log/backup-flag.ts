@@ -9,7 +9,7 @@ import { getReadablePath } from './find-log.ts';
 
 export const backupFlag = {
   backup: Flags.string({
-    description: 'Also use this backup of the same etcd, to know more of its past. Repeat it for each file.',
+    description: 'Also read older history from this backup of the same etcd cluster. Repeat it for each file.',
     helpValue: 'FILE',
     multiple: true,
     // Otherwise the arguments that follow would be read as backups.
@@ -27,7 +27,7 @@ export async function addBackups(location: LogLocation, names: readonly string[]
     await access(path).catch((cause: unknown) => Promise.reject(createReadError(name, cause)));
     await throwIfUnrecognizable(path, name);
     if ((await detectStateFormat(path))?.system !== 'etcd')
-      throw createUsageError(`${name} is not a backup of etcd.`, [`raft log verify ${quoteShellArg(name)}`]);
+      throw createUsageError(`${name} is not an etcd backup.`, [`raft log verify ${quoteShellArg(name)}`]);
     backups.push({ path, name });
   }
   return { ...location, backups };

@@ -65,7 +65,7 @@ function describeAgreement(summary: DiffSummary): string {
   if (agreeThrough === null)
     return mayHaveDifferingEntries(summary)
       ? `The logs diverge at index ${divergeAt}:`
-      : `Nothing contradicts, but no entry is in all logs.${describeGap(logs)}`;
+      : `No conflicts found, but the logs have no entry in common.${describeGap(logs)}`;
   const areAllPrefixesOfNewest = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
   const divergenceIntro = areAllPrefixesOfNewest
     ? 'Not all of them have the next entries:'
@@ -157,7 +157,7 @@ function describeStanding(
   const agreement = agreesThrough === null ? 'no entry is known to be the same' : `the same up to ${agreesThrough}`;
   if (deposed !== null) return `${agreement}; ${describeDeposedEntries(deposed)}`;
   const missing = pluralize(BigInt(newestLastIndex) - BigInt(last), 'entry', 'entries');
-  return `${agreement}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;
+  return `${agreement}, ${missing} behind${endsInDamage ? ', unless its damaged tail had more' : ''}`;
 }
 
 function describeDeposedEntries({ from, to, terms, isReplaced }: DeposedEntries): string {

@@ -28,7 +28,7 @@ export async function resolveSelection(
   if (estimatedTimes === undefined) return selection;
   // A hint is a timestamp that some entries contain. The times of the other entries are estimated from the hints.
   if (!estimatedTimes.hasHints)
-    throw createUsageError('Nothing in this log says when its entries were written.', [
+    throw createUsageError('This log does not record when its entries were written.', [
       'Select them by index: --from, --to',
     ]);
   const estimatedSelection = await Selection.create(flags, estimatedTimes);
@@ -46,5 +46,5 @@ function describeEstimatedTimeRange({ from, to, earlierHintAtMs, laterHintAtMs }
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
   const timeClause = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
-  return `Entries of this log have no times. By what some of them say, ${range} ${timeClause}.`;
+  return `Entries in this log have no timestamps. Judging by the times inside some of them, ${range} ${timeClause}.`;
 }

@@ -127,19 +127,19 @@ function listWarnings(report: SalvageReport): readonly string[] {
     uncheckedCount > 0 &&
       `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so damage inside may go unnoticed.`,
     lostRanges.length > 0 &&
-      `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys may be missing whose names are not known.`,
+      `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys with unknown names may be missing.`,
     ...report.detachedLogs.map(
       (path) =>
         `The log in ${path} does not continue any database or backup given. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
-    `Writes after revision ${formatExact(revision)} may be missing: lost last writes leave no trace.`,
+    `Writes after revision ${formatExact(revision)} may be missing: writes lost from the end of the log leave no trace.`,
     uncommittedCount > 0 &&
       `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&
       'Users and roles are lost, so the restored cluster is open: anyone who reaches it can read and write all keys.',
     authenticationRevision !== undefined &&
-      `Changes of users and roles after revision ${formatExact(authenticationRevision)} may be missing.${isOpen}`,
+      `Changes to users and roles after revision ${formatExact(authenticationRevision)} may be missing.${isOpen}`,
     usersWithoutPassword.length > 0 &&
       `These users have lost their passwords: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
     replacedLeaseCount > 0 &&

@@ -51,7 +51,7 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
     renderChart('by job', stats.jobs.map(toGroupBar)),
     renderChart('by operation', stats.operations.map(toGroupBar)),
     renderChart(
-      `by key prefix${areClientCountsExact ? '' : ' (clients have written at least so many entries)'}`,
+      `by key prefix${areClientCountsExact ? '' : ' (clients have written at least this many entries)'}`,
       stats.prefixes.map(toPrefixBar),
     ),
     // If no client has a name, this chart would only repeat the total.
@@ -131,7 +131,7 @@ export function renderSpaceReport({ file, isExact, parts, contents }: DiskUsageR
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
     `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
-  const heading = `space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`;
+  const heading = `space of ${file}${isExact ? '' : ', estimated: it is being written to, or damaged'}`;
   return [heading, ...lines, ...(contents === undefined ? [] : renderKeyUsage(contents))].join('\n');
 }
 

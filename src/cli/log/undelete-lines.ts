@@ -85,7 +85,7 @@ export function renderPlan({ format, written, remarks, files, commands }: Undele
     lines.push(
       ...(format === 'kubectl' ? applicable : GENERAL_REMARKS.etcdctl),
       '',
-      'To bring them back, run:',
+      'To restore them, run:',
       ...commands.map((command) => `  ${command}`),
     );
   }

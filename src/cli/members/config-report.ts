@@ -59,7 +59,7 @@ const COLUMNS: readonly Column[] = [
 /** A sentence for each phase of a membership change (§6). */
 export const PHASE_DESCRIPTIONS: Readonly<Record<ConfigurationStatus['phase'], string>> = {
   stable: 'It is committed, and no change is in progress.',
-  adjusting: 'A change of learners or addresses is not committed yet.',
+  adjusting: 'A change to learners or addresses is not committed yet.',
   'catching-up': 'New voters copy the log before they vote.',
   joint: 'Decisions need a majority of the old voters and one of the new voters.',
   new: 'The new voters decide, but their configuration is not committed yet.',

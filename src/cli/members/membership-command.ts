@@ -166,7 +166,7 @@ async function showChangeProgress(
       .leader(options)
       .then(({ url }) => client.status(url, options))
       .then((status) => renderChangeProgress(status, view))
-      .catch(() => ['No leader. The next leader will finish or undo the change.']);
+      .catch(() => ['No leader. The next leader will finish or roll back the change.']);
     if (!signal.aborted) liveArea.show(lines);
   }
 }

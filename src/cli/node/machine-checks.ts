@@ -33,6 +33,6 @@ export function requireRestorable(snapshot: Snapshot, machine: string): void {
   if (canOwnSnapshot(machine, snapshotMachine)) return;
   throw new WrongMachineError(
     `The state to restore is ${describeMismatch(snapshotMachine, machine, 'of')}. Nothing was created.`,
-    [`Name its machine: --machine ${isBuiltInName(snapshotMachine) ? snapshotMachine : 'FILE'}`],
+    [`Specify its state machine: --machine ${isBuiltInName(snapshotMachine) ? snapshotMachine : 'FILE'}`],
   );
 }

@@ -119,7 +119,7 @@ function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membe
   const newVotersText = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,
-    `The ${newVotersText} would have no majority: the leader does not hear from ${unresponsive.join(', ')}. Nothing was changed.`,
+    `The ${newVotersText} would have no majority: the leader cannot reach ${unresponsive.join(', ')}. Nothing was changed.`,
     { suggestions: error.suggestions, cause: error },
   );
 }

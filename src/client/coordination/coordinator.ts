@@ -76,7 +76,7 @@ export abstract class Coordinator implements Coordination {
   async transaction(transaction: Transaction, options?: KvCallOptions): Promise<TransactionResult> {
     const [lease, ttlMs] = [readInteger('lease', transaction.lease), readInteger('ttlMs', transaction.ttlMs)];
     if (lease !== undefined && (await this.#leaseKeeper.isLeaseGone(lease, options)))
-      throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
+      throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has expired or was revoked.`);
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
     const response = await this.send('txn', { ...transaction, conditions, lease, ttlMs }, options);
     if (response.applied) return { applied: true, index: response.index };

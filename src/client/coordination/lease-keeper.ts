@@ -25,8 +25,8 @@ const RENEW_TIMEOUT_MS = 2_000;
  */
 const VERIFIED_BATCH_SIZE_MAX = 100;
 
-const LEASE_ENDED_REASON = 'the cluster has ended it';
-const CLUSTER_RESET_REASON = 'the cluster was set up again or rolled back, and no longer has it';
+const LEASE_ENDED_REASON = 'the cluster expired or revoked it';
+const CLUSTER_RESET_REASON = 'the cluster was recreated or rolled back, and no longer has it';
 
 /**
  * Returns a function that gives the milliseconds since this call. It reads two clocks, because the monotonic clock

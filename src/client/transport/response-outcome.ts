@@ -175,7 +175,7 @@ export function classifyProbeFailure(
   const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
   if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && waitingFor === 'address')
-    return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
+    return { type: 'unresolved', reason: `the DNS lookup of ${new URL(url).hostname} got no answer` };
   switch (code) {
     case 'ECONNREFUSED':
       return { type: 'refused', reason: `nothing listens at ${address}` };
@@ -212,14 +212,14 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   const cause = classifyTlsError(code);
   // Mention both certificates, because either one may be the wrong one.
   const why =
-    cause === 'server-untrusted' ? 'its certificate and that of this client are from different authorities' : reason;
+    cause === 'server-untrusted' ? "its certificate and this client's are from different authorities" : reason;
   if (cause !== 'server-expired') return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
   const today = new Date().toISOString().slice(0, 10);
   return {
     why: `${reason}, by the clock of this machine (${today})`,
     suggestions: [
       'If that date is wrong, set the clock. Otherwise:',
-      'raft tls renew   # then copy the new file of the node to its machine',
+      "raft tls renew   # then copy the node's new file to its machine",
     ],
   };
 }
@@ -242,7 +242,7 @@ const PROXY_PROBLEMS: readonly (readonly [statuses: readonly number[], problem: 
   [[301, 302, 303, 307, 308], 'redirects the request, perhaps to HTTPS or to a login page'],
   [[401, 403, 407], 'denies access'],
   [[413, 414, 431], 'refuses a request of this size'],
-  [[429], 'limits the rate of requests'],
+  [[429], 'rate-limits requests'],
   [[502, 503, 504], 'gets no answer from its node'],
 ];
 

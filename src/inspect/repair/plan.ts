@@ -72,9 +72,9 @@ export async function planRepair(survey: LogSurvey, donor: Donor | undefined): P
     return refuse(`The log begins with ${name}: the files with the entries before ${firstIndex} are gone.`);
   if (!survey.hasFatalDamage) return { ...createEmptyPlan(survey), verdict: 'whole' };
   if (survey.hasNoEntries) return refuse('It has no valid entries.');
-  if (survey.hasStoppedEarly) return refuse('There are too many damaged places in it.');
+  if (survey.hasStoppedEarly) return refuse('It is damaged in too many places.');
   if (repeatedIndex !== undefined)
-    return refuse(`It goes back to index ${repeatedIndex}, and nothing shows which entries are valid from there on.`);
+    return refuse(`It jumps back to index ${repeatedIndex}, and nothing shows which entries are valid from there on.`);
   return await new RepairPlanner(survey, donor).plan();
 }
 
@@ -99,7 +99,7 @@ class RepairPlanner {
     const usesDonor = this.#actions.some(({ type }) => type === 'fill');
     const donorRepeatedIndex = usesDonor ? await this.#donor?.findRepeatedIndex() : undefined;
     if (donorRepeatedIndex !== undefined)
-      return refuse(`The other log goes back to index ${donorRepeatedIndex}, so it is damaged too.`);
+      return refuse(`The other log jumps back to index ${donorRepeatedIndex}, so it is damaged too.`);
     if (this.#repairedLastIndex < committedIndex) {
       const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
       return refuse(why, this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : []);

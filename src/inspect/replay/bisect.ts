@@ -185,7 +185,7 @@ function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps, not
   if (isInitialStateUnknown)
     gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
   if (indexesAfterGaps.length > 0)
-    gaps.push(`Entries are missing before index ${indexesAfterGaps.at(-1)}. What they changed is not known.`);
+    gaps.push(`Entries are missing before index ${indexesAfterGaps.at(-1)}. Their changes are unknown.`);
   return gaps;
 }
 

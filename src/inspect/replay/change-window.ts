@@ -151,6 +151,6 @@ export class ChangeWindow<Item> {
   #addOutsideBytes(bytes: number): void {
     this.#outsideWindowBytes += bytes;
     if (this.#outsideWindowBytes > OUTSIDE_WINDOW_BYTES_MAX)
-      throw new RaftError('too-large', 'The log has too many keys to keep a change of each.');
+      throw new RaftError('too-large', 'The log has too many keys to track a change for each.');
   }
 }

@@ -38,7 +38,7 @@ export async function startReplayToTime(
   const replay = await startReplay(location, { at: stopIndex, machine });
   const timeCaveat =
     stopIndex > lastTimestampedIndex
-      ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no time of their own, and may be later.`
+      ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no timestamp, and may be later.`
       : undefined;
   if (replay.startTimeMs <= time.getTime()) return { replay, at: stopIndex, note: timeCaveat };
   throw new RaftError(
@@ -66,7 +66,7 @@ async function searchLogByTime(
     search.observe(lastIndex, entryTimeMs);
   }
   if (!hasSeenTimestamp)
-    throw new RaftError('usage', `No entry of ${location.path} has a time.`, {
+    throw new RaftError('usage', `No entry in ${location.path} has a timestamp.`, {
       suggestions: ['Use an index: --at INDEX'],
     });
   search.observeEnd(lastIndex);

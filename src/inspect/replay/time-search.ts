@@ -45,7 +45,7 @@ export class TimeSearch {
     if (this.#candidateIndexes.length <= 1) return this.#candidateIndexes[0];
     throw new RaftError(
       'usage',
-      `The clock went back, so the log was at this time more than once: after index ${this.#candidateIndexes.join(', ')}.`,
+      `The clock jumped backward, so this time occurs more than once in the log: after index ${this.#candidateIndexes.join(', ')}.`,
       { suggestions: [`Choose one of them: ${suggestedIndexFlag} INDEX`] },
     );
   }

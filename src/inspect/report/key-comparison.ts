@@ -47,7 +47,7 @@ export async function openSide(moment: Moment, path: string, findLog: FindLog): 
   if (!isEtcdFile && (at ?? revision) === undefined && (await isStateFile(path)))
     return { name, path, log: undefined, database: undefined };
   if (isEtcdFile && typeof at === 'bigint')
-    throw createUsageError(`${name} has revisions, but no entries of the log.`, [`Use ${name}@rev:REVISION.`]);
+    throw createUsageError(`${name} has revisions, but no log entries.`, [`Use ${name}@rev:REVISION.`]);
   const log = await findLog(name);
   const { path: logFile, format } = log.segments[0];
   const file = isEtcdFile ? path : join(dirname(logFile), ETCD_DATABASE_PATH);
@@ -64,7 +64,7 @@ export async function openSide(moment: Moment, path: string, findLog: FindLog): 
 export async function openKeySources(a: Side, b: Side, note: Note): Promise<readonly [KeySource, KeySource]> {
   await throwIfDifferentPrograms([a, b].flatMap(({ log }) => log ?? []));
   if ((a.log?.segments[0].format?.system === 'etcd') !== (b.log?.segments[0].format?.system === 'etcd'))
-    throw createUsageError(`Only one of ${a.name} and ${b.name} is from etcd.`, ['Use files of the same program.']);
+    throw createUsageError(`Only one of ${a.name} and ${b.name} is from etcd.`, ['Use files from the same program.']);
   const moment = await findCommonMoment(a, b, note);
   const [from, to] = [
     { ...a, ...moment },

@@ -40,18 +40,18 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   }
   if (log !== undefined || databases.length > 0) return { databases, log };
   if (found === undefined)
-    throw new RaftError('no-such-file', `${name} has neither member/snap/db nor member/wal of etcd.`, {
+    throw new RaftError('no-such-file', `${name} has neither etcd's member/snap/db nor its member/wal.`, {
       suggestions: ['If only a backup is left, check and restore that: raft log verify FILE'],
     });
-  throw new RaftError('unsupported', `${name} is not data of etcd. Only that can be salvaged.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}   # says what to do about damage`],
+  throw new RaftError('unsupported', `${name} is not etcd data. Only etcd data can be salvaged.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what to do about damage`],
   });
 }
 
 async function requireDatabase(path: string, name: string): Promise<SourceFile> {
   const isEtcd = (await detectStateFormat(path))?.system === 'etcd' || (await runFileParser(path, hasEtcdRecords));
   if (isEtcd) return { path, name, isLog: false };
-  throw new RaftError('damaged', `${name} is not a database or backup of etcd, or no key is left in it.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}   # says what it is`],
+  throw new RaftError('damaged', `${name} is not an etcd database or backup, or it has no keys left.`, {
+    suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what it is`],
   });
 }

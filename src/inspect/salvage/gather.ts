@@ -88,7 +88,7 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
   const appliedIndex = detached.length > 0 && parts[0]?.survey.first === 1n ? 0n : (roots[0]?.index ?? 0n);
   const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed }, appliedIndex, tools);
   if (verdicts.keys.size === 0)
-    throw new RaftError('damaged', 'No key of etcd is left in these files.', {
+    throw new RaftError('damaged', 'No etcd keys are left in these files.', {
       suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
     });
   const intactRoots = roots.filter((root) => !hasGap(verdicts.holes, toPosition(root.scheduledCompaction + 1)));
@@ -145,7 +145,7 @@ function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: reado
 
 function createOtherHistoryError(one: string | undefined, other: string | undefined): RaftError {
   return createUsageError(`${one} and ${other} are from different clusters, or from both sides of a restore.`, [
-    'Salvage each of them alone.',
+    'Salvage them separately.',
   ]);
 }
 

@@ -16,7 +16,7 @@ export async function throwIfDifferentPrograms(locations: readonly LogLocation[]
       throw new RaftError(
         'usage',
         `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is one of ${getOriginName(origin)}.`,
-        { suggestions: ['Use logs of the same cluster.'] },
+        { suggestions: ['Use logs from the same cluster.'] },
       );
     seen.push({ path, origin });
   }
@@ -43,7 +43,7 @@ export async function throwIfDifferentClusters(locations: readonly LogLocation[]
     throw new RaftError(
       'configuration',
       `${first.path} belongs to cluster ${first.clusterId}, but ${path} to cluster ${clusterId}.`,
-      { suggestions: ['Use logs of the same cluster.'] },
+      { suggestions: ['Use logs from the same cluster.'] },
     );
   }
 }

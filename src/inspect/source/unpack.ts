@@ -65,7 +65,7 @@ export async function unpackFile(path: string, name: string, commands: readonly 
     return unpackLayer(gunzip(path, name), 'gzip -dc');
   const [, description, command] = UNREAD_FORMATS.find(([pattern]) => pattern.test(head)) ?? [];
   if (command === undefined) return { path, commands };
-  throw new RaftError('unsupported', `${name} is ${description}. raft does not read that, so it checked no data.`, {
+  throw new RaftError('unsupported', `${name} is ${description}. raft cannot read it, so no data was checked.`, {
     suggestions: [command.replace('FILE', () => quoteShellArg(name))],
   });
 }
@@ -127,8 +127,8 @@ async function* unzip(path: string, name: string): AsyncGenerator<Buffer> {
 function toArchiveError(name: string, error: unknown): RaftError {
   if (error instanceof RaftError) return error;
   const code = getSystemErrorCode(error);
-  if (code === 'Z_BUF_ERROR') return new DamagedArchiveError(name, 'its end is missing');
-  if (code === 'Z_DATA_ERROR') return new DamagedArchiveError(name, 'its compressed data are damaged');
+  if (code === 'Z_BUF_ERROR') return new DamagedArchiveError(name, 'it is truncated');
+  if (code === 'Z_DATA_ERROR') return new DamagedArchiveError(name, 'its compressed data is damaged');
   // yauzl's own errors have no code.
   return code === undefined
     ? new DamagedArchiveError(name, `it cannot be unpacked (${getErrorMessage(error).replace(/\.$/, '')})`)

@@ -2,9 +2,9 @@
 export const REMARKS = {
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
   'created-by-controller':
-    'Left out: %.\nTheir controllers create them again. To write one anyway, name it.\nThe rollout history of a Deployment is not restored.',
+    'Left out: %.\nTheir controllers will recreate them. To write one anyway, name it.\nThe rollout history of a Deployment is not restored.',
   'owned-by-operator':
-    'Left out: %.\nAn operator controlled them, and may not create them again. If one stays missing, name it.',
+    'Left out: %.\nAn operator controlled them, and may not recreate them. If one stays missing, name it.',
   finished: 'Left out: %.\nThey had finished. To run one again, name it.',
   'possibly-finished': 'Left out: %.\nThey may have finished in a gap of the history. To run one again, name it.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',

@@ -11,7 +11,7 @@ import { buildErrorResponse, type RouteResponse } from './route.ts';
 export function respondToClientError(error: Error, socket: Duplex): void {
   const code = getSystemErrorCode(error);
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') respondToRequestTimeout(socket);
-  else if (code === 'HPE_HEADER_OVERFLOW') rejectRequest(socket, 431, 'The headers of the request are too large.');
+  else if (code === 'HPE_HEADER_OVERFLOW') rejectRequest(socket, 431, 'The request headers are too large.');
   else rejectRequest(socket, 400, 'This is not an HTTP request.');
 }
 

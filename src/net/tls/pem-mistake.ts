@@ -21,12 +21,12 @@ const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => strin
   [/BEGIN (NEW )?CERTIFICATE REQUEST/, 'has a certificate request, not a signed certificate', () => ISSUE_SUGGESTION],
   [
     /BEGIN PKCS7/,
-    'has its certificates in the format PKCS#7, not in PEM',
+    'has its certificates in PKCS#7 format, not PEM',
     (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}`,
   ],
   [
     /BEGIN TRUSTED CERTIFICATE/,
-    'has a certificate in the OpenSSL format TRUSTED CERTIFICATE',
+    "has a certificate in OpenSSL's TRUSTED CERTIFICATE format",
     (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}`,
   ],
   [/BEGIN OPENSSH PRIVATE KEY|^ssh-/, 'has an SSH key, not a TLS key', () => ISSUE_SUGGESTION],
@@ -57,18 +57,14 @@ function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefin
   const suggestConversion = (command: string): string =>
     `openssl ${command} -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}   # then use the new file`;
   if (isPkcs12(bytes))
-    return createMistakeError(file, 'is in the format PKCS#12, not in PEM', suggestConversion('pkcs12 -nodes'));
+    return createMistakeError(file, 'is in PKCS#12 format, not PEM', suggestConversion('pkcs12 -nodes'));
   if (canParse(() => new X509Certificate(bytes)))
-    return createMistakeError(
-      file,
-      'has a certificate in the format DER, not in PEM',
-      suggestConversion('x509 -inform DER'),
-    );
+    return createMistakeError(file, 'has a certificate in DER format, not PEM', suggestConversion('x509 -inform DER'));
   const isKey = (['pkcs8', 'pkcs1', 'sec1'] as const).some((type) =>
     canParse(() => createPrivateKey({ key: Buffer.from(bytes), format: 'der', type })),
   );
   return isKey
-    ? createMistakeError(file, 'has a private key in the format DER, not in PEM', suggestConversion('pkey -inform DER'))
+    ? createMistakeError(file, 'has a private key in DER format, not PEM', suggestConversion('pkey -inform DER'))
     : undefined;
 }
 

@@ -56,7 +56,7 @@ export function decideBootstrap(
   for (const { id, url } of self.peers) {
     const answer = answers.find((each) => each.url === url);
     if (answer?.type !== 'empty' || answer.id !== id) return waitToBootstrap(`${url} is not node ${id}`);
-    if (!answer.offer.startsWith(`${digest}-`)) return waitToBootstrap(`node ${id} has other --peers`);
+    if (!answer.offer.startsWith(`${digest}-`)) return waitToBootstrap(`node ${id} has different --peers`);
     tokens.push(answer.offer.slice(digest.length + 1));
   }
   // Only one node composes a cluster id. Two could collect different tokens if a volume is replaced in between.

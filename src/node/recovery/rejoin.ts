@@ -121,7 +121,7 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
         throw new RaftError(
           'already-running',
           `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
-          { suggestions: ['Delete the copy. If it is the other process that must go, stop that one first.'] },
+          { suggestions: ['Delete the copy. To keep this copy instead, stop the other process first.'] },
         );
       await delay(LEADER_POLL_MS);
     }
@@ -165,7 +165,7 @@ async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string)
     leader = await fetchLeaderStatus(targetCluster);
   }
   if (leader.configuration.phase !== 'stable')
-    throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
+    throw new RaftError('change-in-progress', 'A membership change is in progress. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
   const { reachableVoters, totalVoters, hasQuorum } = checkQuorumWithout(leader, id);
@@ -173,7 +173,7 @@ async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string)
   if (hasQuorum) return leader;
   throw new RaftError(
     'no-leader',
-    `Without this node, the leader hears ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,
+    `Without this node, the leader can reach ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,
     {
       suggestions: [
         'raft status   # shows which nodes to start first',

@@ -99,7 +99,7 @@ async function requireMembership(
   if (self.clusterId !== undefined && self.clusterId !== clusterId)
     throw new RaftError('configuration', 'They belong to another cluster.');
   if (member === undefined && self.join === undefined)
-    throw new RaftError('removed', 'They have removed this node from the members.');
+    throw new RaftError('removed', 'They have removed this node from the cluster.');
 }
 
 async function hasNoNodeFiles(dataDir: string): Promise<boolean> {

@@ -26,9 +26,9 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
     renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [[status.lastApplied]]),
     renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
-    renderGauge('raft_disk_free_bytes', 'Free space of the disk.', [[disk.freeBytes]]),
-    renderGauge('raft_state_bytes', 'Estimated memory of the state.', [[state?.bytes ?? null]]),
-    renderGauge('raft_state_max_bytes', 'With a larger state, the leader accepts only deletes.', [
+    renderGauge('raft_disk_free_bytes', 'Free disk space.', [[disk.freeBytes]]),
+    renderGauge('raft_state_bytes', 'Estimated memory used by the state.', [[state?.bytes ?? null]]),
+    renderGauge('raft_state_max_bytes', 'State size above which the leader accepts only deletes.', [
       [state?.bytesMax ?? null],
     ]),
     renderGauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
@@ -43,7 +43,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ),
     renderCounter('raft_elections_total', 'Elections started by this node.', totals.elections),
     renderCounter('raft_leader_changes_total', 'Leaders seen by this node.', totals.leaderChanges),
-    renderHistogram('raft_disk_write_seconds', 'Duration of a write to the log with its sync.', latencies.disk),
+    renderHistogram('raft_disk_write_seconds', 'Duration of a log write, including fsync.', latencies.disk),
     renderHistogram('raft_commit_seconds', 'Time until a majority has written a command to disk.', latencies.commit),
     renderHistogram(
       'raft_apply_seconds',
@@ -92,7 +92,7 @@ function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readon
   return [
     renderCounter('process_cpu_seconds_total', 'Processor time used.', process.cpuMs / 1000),
     renderGauge('process_resident_memory_bytes', 'Memory in use.', [[process.memoryBytes]]),
-    renderGauge('process_start_time_seconds', 'Start time since 1970.', [[(atMs - uptimeMs) / 1000]]),
+    renderGauge('process_start_time_seconds', 'Start time since the Unix epoch.', [[(atMs - uptimeMs) / 1000]]),
   ];
 }
 

@@ -85,7 +85,7 @@ export function appendToLog(log: CoreLog, entries: readonly Entry[]): void {
     );
     assert(
       entry.term >= getLastTerm(log),
-      'The term of an entry goes back (last term, its term, its index):',
+      'The term of an entry decreases (last term, its term, its index):',
       getLastTerm(log),
       entry.term,
       entry.index,

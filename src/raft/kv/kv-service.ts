@@ -28,7 +28,7 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
     const parsed = tryParseLeaseQuery(query);
     const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
     if (leaseQuery?.op === 'renew') {
-      if (options.isReadOnly === true) throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
+      if (options.isReadOnly === true) throw new RaftError('not-permitted', 'Renewing a lease needs the role write.');
       if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
       // Only an admin may renew the lease of a stop reservation.
       if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);

@@ -18,7 +18,7 @@ export class ApplyError extends RaftError {
   constructor(index: LogIndex, { behavior, advice, cause }: ApplyFault) {
     super(
       'machine-error',
-      `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is corrected.`,
+      `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is fixed.`,
       {
         suggestions: [advice, 'Then restart the servers. Do not send the command again: they apply it from the log.'],
         cause,
@@ -38,7 +38,7 @@ export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {
     behavior: `threw "${text}"`,
-    advice: 'Correct apply on every server. Report an invalid command in the response, not with an exception.',
+    advice: 'Fix apply on every server. Report an invalid command in the response, not with an exception.',
     cause,
   };
 }

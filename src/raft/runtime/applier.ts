@@ -109,7 +109,7 @@ export class Applier {
 
   /** Applies newly committed entries. If still busy, drops `entries` to save memory, and later reads them from disk. */
   advance({ through, entries }: CommittedRange): void {
-    assert(through >= this.#commitIndex, 'The commit index went back');
+    assert(through >= this.#commitIndex, 'The commit index decreased');
     this.#commitIndex = through;
     if (this.#isApplying || this.#isStopped) return;
     this.#applyCommitted(entries ?? []).catch((error: unknown) => this.#handlers.onFailure(toRaftError(error)));

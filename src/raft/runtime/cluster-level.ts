@@ -109,7 +109,7 @@ export class ClusterLevel {
     if (this.current >= level) return;
     throw (
       this.#findUpgradeBlocker(level) ??
-      new RaftError('unsupported', 'This needs a feature that is still off in this cluster. Nothing was done.', {
+      new RaftError('unsupported', 'This needs a feature that is not enabled in this cluster yet. Nothing was done.', {
         suggestions: ['raft upgrade finish   # turns on new features; cannot be undone'],
       })
     );

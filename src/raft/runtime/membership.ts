@@ -19,7 +19,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
     });
   }
   if (allMembers.length > MEMBERS_MAX)
-    throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${allMembers.length}.`);
+    throw new RaftError('usage', `A cluster can have at most ${MEMBERS_MAX} members, not ${allMembers.length}.`);
   const duplicate = allMembers.find(
     ({ id }, position) => allMembers.findIndex((other) => other.id === id) !== position,
   );

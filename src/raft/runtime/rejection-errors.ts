@@ -26,7 +26,7 @@ export function createRejectionError(reason: RejectReason): RaftError {
         {
           suggestions: [
             'raft status   # shows which',
-            'Free disk space there, or delete keys: that is possible until a disk is completely full.',
+            'Free disk space there, or delete keys: deletes work until a disk is completely full.',
           ],
         },
       );
@@ -53,11 +53,11 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
     case 'quorum-at-risk':
       return new RaftError(
         'quorum-at-risk',
-        `The new voters would have no majority: the leader does not hear from ${refusal.silent.join(', ')}, ` +
+        `The new voters would have no majority: the leader cannot reach ${refusal.silent.join(', ')}, ` +
           `and ${pluralize(refusal.quorum, 'voter')} ${refusal.quorum === 1 ? 'is' : 'are'} needed. Nothing was changed.`,
         {
           suggestions: [
-            'Start the silent nodes, or omit them.',
+            'Start the unreachable nodes, or omit them.',
             'To change the members anyway, add --force. The cluster may then stop serving.',
           ],
         },

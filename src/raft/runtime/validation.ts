@@ -11,7 +11,7 @@ import { type SessionPlace, validateSessionPlace } from '../model/session-comman
 /** Throws `usage` unless `members` are a valid cluster that includes node `id`. */
 export function validateInitialMembers(id: NodeId, members: readonly PeerAddress[]): void {
   if (members.length > MEMBERS_MAX) {
-    throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${members.length}.`);
+    throw new RaftError('usage', `A cluster can have at most ${MEMBERS_MAX} members, not ${members.length}.`);
   }
   if (new Set(members.map((member) => member.id)).size !== members.length) {
     throw new RaftError('usage', 'Two members have the same id.', { suggestions: ['Give each node a different id.'] });
@@ -30,7 +30,7 @@ export function validateClientCommand(command: Uint8Array, session: SessionPlace
     throw new RaftError('bad-request', 'A command must have at least one byte.');
   }
   if (command.length > COMMAND_BYTES_MAX) {
-    throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`);
+    throw new RaftError('too-large', `A command can have at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`);
   }
   const problem = session === undefined ? undefined : validateSessionPlace(session);
   if (problem !== undefined)

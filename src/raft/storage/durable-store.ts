@@ -152,7 +152,7 @@ export class DurableStore implements LogStore {
 function assertValidTransition(before: HardState, after: HardState): void {
   assert(
     after.currentTerm >= before.currentTerm,
-    `currentTerm goes back from ${before.currentTerm} to ${after.currentTerm}`,
+    `currentTerm decreases from ${before.currentTerm} to ${after.currentTerm}`,
   );
   const keepsVote = before.votedFor === null || after.votedFor === before.votedFor;
   assert(after.currentTerm > before.currentTerm || keepsVote, `The vote of term ${after.currentTerm} changes`);

@@ -253,7 +253,7 @@ export class SegmentedLog {
       );
       assert(
         entry.term >= term,
-        'The term of an entry goes back (last term, its term, its index):',
+        'The term of an entry decreases (last term, its term, its index):',
         term,
         entry.term,
         entry.index,

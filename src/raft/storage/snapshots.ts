@@ -216,7 +216,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   #throwIfClosed(): void {
-    if (this.#isClosed) throw new RaftError('stopping', 'The node stopped before the snapshot was whole.');
+    if (this.#isClosed) throw new RaftError('stopping', 'The node stopped before the snapshot was complete.');
   }
 }
 

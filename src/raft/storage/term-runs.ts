@@ -19,7 +19,7 @@ export class TermRuns {
   /** Records the term of the next entry. Terms never decrease (§5.3). */
   append(index: LogIndex, term: Term): void {
     if (term === this.lastTerm) return;
-    assert(term > this.lastTerm, `The term of entry ${index} goes back from ${this.lastTerm} to ${term}`);
+    assert(term > this.lastTerm, `The term of entry ${index} decreases from ${this.lastTerm} to ${term}`);
     this.#runs.push({ firstIndex: index, term });
   }
 

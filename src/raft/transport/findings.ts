@@ -90,6 +90,6 @@ export class DataFindings {
 export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string {
   return (
     `Node ${peerId}, which is not an initial member, has seen another data directory of this node. ` +
-    `If node ${peerId} is left from a deleted cluster, stop it. If it joined this cluster, let it run, because this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, let it run, because this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
   );
 }

@@ -50,7 +50,7 @@ it.runIf(hasReleaseHistory)(
     // The last one introduces itself to the leader soon.
     const unfinished = await eventually('only the end of the upgrade is missing', async () => {
       const answer = await shout();
-      return answer instanceof RaftError && /is still off/.test(answer.message) ? answer : undefined;
+      return answer instanceof RaftError && /is not enabled in this cluster/.test(answer.message) ? answer : undefined;
     });
     expect(unfinished.suggestions).toEqual([expect.stringContaining('raft upgrade finish')]);
 

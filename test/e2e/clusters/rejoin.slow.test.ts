@@ -33,6 +33,6 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
   await untilMissed();
   await expect(check()).rejects.toMatchObject({
     code: 'no-leader',
-    message: expect.stringContaining('the leader hears 1 of 3 voters'),
+    message: expect.stringContaining('the leader can reach 1 of 3 voters'),
   });
 });

@@ -97,7 +97,7 @@ describe('the members of a cluster', () => {
     const forced = await cluster.run('config', 'set', leader, dead, '--dry-run', '--force');
     const transfer = await cluster.run('leader', 'transfer', dead);
 
-    const message = `The 2 new voters would have no majority: the leader does not hear from ${dead}. Nothing was changed.`;
+    const message = `The 2 new voters would have no majority: the leader cannot reach ${dead}. Nothing was changed.`;
     expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining(message) });
     expect(preview.code).toBe(3);
     expect(JSON.parse(preview.stdout)).toMatchObject({ error: { code: 'quorum-at-risk', message } });

@@ -99,7 +99,7 @@ describe('raft lock', () => {
     await cluster.do(`command {"op":"release","lease":${job.token}}`);
     expect(await job.ended).toMatchObject({
       code: 75,
-      stderr: expect.stringContaining('the cluster has ended it'),
+      stderr: expect.stringContaining('the cluster expired or revoked it'),
     });
   });
 });

@@ -76,7 +76,7 @@ it.each([
     65,
     'not a',
   ],
-  ['a cut gzip file', ['-', '-o', 'out.db'], 65, 'its end is missing'],
+  ['a cut gzip file', ['-', '-o', 'out.db'], 65, 'it is truncated'],
 ])('refuses %s', async (_, args, code, text) => {
   const cwd = createWreck();
   const before = readTree(cwd);

@@ -242,7 +242,7 @@ describe('a time', () => {
       { index: '21' },
       { problem: 'zero-tail' },
     ]);
-    expect(stderr).toMatch(/have no times.* index 19 to 21 were written after .* and before /);
+    expect(stderr).toMatch(/have no timestamps.* index 19 to 21 were written after .* and before /);
   });
 });
 

@@ -24,7 +24,7 @@ it('--auto-join refuses a directory that has other files, and a misspelt variabl
   expect(await raft(['node', 'run', '--auto-join', '--data-dir', directory], { env })).toMatchObject({
     code: 78,
     stdout: expect.stringContaining('RAFT_NODE_DATADIR is not a setting'),
-    stderr: expect.stringContaining('is not empty: it has data.'),
+    stderr: expect.stringContaining('is not empty: it contains data.'),
   });
   expect(readdirSync(directory)).toEqual(['data']);
 });

@@ -19,6 +19,6 @@ describe('a packed backup', () => {
     const input = gzipSync(readFileSync(fixturePath('etcd/backup.db'))).subarray(0, 2_000);
     const { code, stdout } = await raft(['log', 'verify', '-', '--json'], { input });
     expect(code).toBe(65);
-    expect(JSON.parse(stdout)).toMatchObject({ file: '-', ok: false, problems: ['its end is missing'] });
+    expect(JSON.parse(stdout)).toMatchObject({ file: '-', ok: false, problems: ['it is truncated'] });
   });
 });

@@ -45,7 +45,7 @@ describe('a log from standard input (-)', () => {
       stdout: expect.stringMatching(/^-: ok, program Consul, index 35/),
     });
     const cut = await raft(['log', 'verify', '-'], { input: backup.subarray(0, 4_000) });
-    expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('its end is missing') });
+    expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('it is truncated') });
   });
 
   it('cannot be repaired or followed, which need its file', async () => {

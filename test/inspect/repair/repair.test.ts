@@ -353,7 +353,7 @@ describe('a log that goes back to an earlier index', () => {
     for (const donor of [undefined, other]) {
       expect(await planFor(await node.locate(), donor)).toMatchObject({
         verdict: 'refused',
-        refusal: 'It goes back to index 10, and nothing shows which entries are valid from there on.',
+        refusal: 'It jumps back to index 10, and nothing shows which entries are valid from there on.',
         suggestions: [suggestNodeRejoin(node.path)],
       });
     }
@@ -365,7 +365,7 @@ describe('a log that goes back to an earlier index', () => {
     const other = await locateLog(await dir.write('other.log', concatBytes([frames(1, 11), rewritten])));
     expect(await planFor(damagedLog, other)).toMatchObject({
       verdict: 'refused',
-      refusal: 'The other log goes back to index 10, so it is damaged too.',
+      refusal: 'The other log jumps back to index 10, so it is damaged too.',
     });
   });
 });

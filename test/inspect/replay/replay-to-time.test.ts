@@ -47,7 +47,7 @@ describe('the state at a time', () => {
     const location = await logOf(dir, [noopAt(10), noopAt(20), noopAt(12), 'put a 1', noopAt(30)]);
     await expect(startReplayToTime(location, at(15))).rejects.toMatchObject({
       code: 'usage',
-      message: expect.stringContaining('more than once: after index 1, 4.'),
+      message: expect.stringContaining('more than once in the log: after index 1, 4.'),
     });
     expect(await startReplayToTime(location, at(25))).toMatchObject({ at: 4n });
   });

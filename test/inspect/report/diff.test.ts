@@ -147,7 +147,7 @@ describe('a comparison of logs', () => {
     const found = await compare(log('1 1'), log('2 2', 5));
     expect(found.summary).toMatchObject({ divergeAt: '5', agreeThrough: null, conflicts: 0 });
     expect(renderDiffSummary(found.summary)).toContain(
-      '\nNothing contradicts, but no entry is in all logs. None has 3 to 4:\n  5 to 6  term 2  b\n',
+      '\nNo conflicts found, but the logs have no entry in common. None has 3 to 4:\n  5 to 6  term 2  b\n',
     );
     const apart = await compare(log('1 1'), log('2 2'), log('2', 5));
     expect(renderDiffSummary(apart.summary)).toContain('The logs diverge at index 1:');

@@ -117,9 +117,9 @@ describe.skipIf(!hasOpenssl)('the command that is suggested mends it (needs open
   it.each<[string, keyof typeof rest, () => string | Uint8Array]>([
     ['protected by a passphrase', 'key', () => key.export({ format: 'pem', type: 'pkcs8', ...SECRET })],
     ['protected by a passphrase', 'key', () => key.export({ format: 'pem', type: 'sec1', ...SECRET })],
-    ['a private key in the format DER', 'key', () => key.export({ format: 'der', type: 'pkcs8' })],
-    ['a private key in the format DER', 'key', () => key.export({ format: 'der', type: 'sec1' })],
-    ['a certificate in the format DER', 'certificate', () => certificate.raw],
+    ['a private key in DER format', 'key', () => key.export({ format: 'der', type: 'pkcs8' })],
+    ['a private key in DER format', 'key', () => key.export({ format: 'der', type: 'sec1' })],
+    ['a certificate in DER format', 'certificate', () => certificate.raw],
     ['PKCS#7', 'certificate', () => openssl('crl2pkcs7', '-nocrl', '-certfile', at('ann.crt'))],
     ['TRUSTED CERTIFICATE', 'certificate', () => openssl('x509', '-in', at('ann.crt'), '-trustout')],
     [

@@ -315,7 +315,7 @@ describe('a mistake of the caller', () => {
     {
       what: 'a term that goes back',
       batch: { hardState: hardStateOf(0), entries: [] },
-      message: 'currentTerm goes back',
+      message: 'currentTerm decreases',
     },
     {
       what: 'a second vote',

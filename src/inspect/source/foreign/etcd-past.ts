@@ -272,7 +272,7 @@ function createOtherHistoryError(backup: string, other: string): RaftError {
 }
 
 export function createUnreadableFileError(name: string): RaftError {
-  return new RaftError('damaged', `${name} is damaged, or it changes all the time.`, {
+  return new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(name)}`,
       'If etcd is running, use a copy, or etcdctl snapshot save.',

@@ -20,7 +20,7 @@ export async function readStateAt(location: LogLocation, { revision, ...query }:
   if (revision !== undefined) return await readStateAtRevision(location, revision, query);
   if (!isRevisionLog(location)) return await readKeyState(createLogSource(location), query);
   if (typeof query.at === 'bigint')
-    throw createUsageError(`${location.path} has revisions, but no entries of the log.`, ['Use --revision N.']);
+    throw createUsageError(`${location.path} has revisions, but no log entries.`, ['Use --revision N.']);
   const state = await readKeyState(createLogSource(location), query);
   return { ...state, index: 0n, revision: Number(state.index) };
 }

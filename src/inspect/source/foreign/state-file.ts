@@ -90,7 +90,7 @@ async function checkOtherBoltFile(path: string, name: string, buckets: readonly 
       suggestions: ['Give the data directory of a server, or a backup.'],
     });
   }
-  const problems = ['its buckets are damaged, so it is unknown which program has written it'];
+  const problems = ['its buckets are damaged, so the program that wrote it is unknown'];
   const advice = ['If it is a backup, use another one.'];
   return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
 }
@@ -176,7 +176,7 @@ export async function readStateFileKeys(
     const { index, term, replay } = savedState;
     return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), rows: replay.snapshotRows };
   }
-  throw new RaftError('damaged', `${name} is damaged, or it changes all the time.`, {
+  throw new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}`],
   });
 }

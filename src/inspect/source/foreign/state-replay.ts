@@ -107,7 +107,7 @@ export class UnknownStateError extends RaftError {
       past.database === undefined && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
     ];
     const suggestions = [
-      ...(past.database === undefined ? ['If etcd runs, save a backup, and add it: etcdctl snapshot save FILE'] : []),
+      ...(past.database === undefined ? ['If etcd is up, save a backup and add it: etcdctl snapshot save FILE'] : []),
       'Add an older backup: --backup FILE',
       ASK_FOR_ONE_KEY,
     ];
@@ -145,7 +145,7 @@ async function findSavedState(
 function createUncertainEntryError(index: bigint): RaftError {
   return new RaftError(
     'unsupported',
-    `Entry ${index} is a transaction of OpenBao that may have failed. Checking its reads is not supported.`,
+    `Entry ${index} is an OpenBao transaction that may have failed. Checking its reads is not supported.`,
     {
       suggestions: [`Read vault.db or a backup instead, or use an earlier index: --at ${index - 1n}`],
     },
@@ -164,14 +164,14 @@ async function createLogGapError(location: LogLocation, lastIndex: bigint, past?
 function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint | undefined): RaftError {
   const reason = 'The log does not begin with its first entry';
   return firstKnownIndex === undefined
-    ? new RaftError('unsupported', `${reason}, and there is no whole state beside it.`, {
+    ? new RaftError('unsupported', `${reason}, and there is no complete state next to it.`, {
         suggestions: [
           `raft log verify ${quoteShellArg(location.path)}`,
           ...(location.segments[0].format?.system === 'etcd' ? ['Or add a backup: --backup FILE'] : []),
         ],
       })
     : new RaftError('unsupported', `${reason}, so the state is known from index ${firstKnownIndex} on.`, {
-        suggestions: ['Use a later index or time, or a backup from before.'],
+        suggestions: ['Use a later index or time, or an older backup.'],
       });
 }
 
@@ -190,7 +190,7 @@ export async function findLastEntryByTime(location: LogLocation, time: Date): Pr
   if (estimate !== undefined) return estimate;
   throw new RaftError(
     'usage',
-    `Nothing in ${location.path} tells which entries are older than ${time.toISOString()}.`,
+    `Nothing in ${location.path} shows which entries are older than ${time.toISOString()}.`,
     { suggestions: ['Use an index: --at INDEX'] },
   );
 }

@@ -46,7 +46,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   }
   const remedySteps = {
     replace: [...suggestRebuild(context, memberFiles, log), ...suggestMemberReplacement(context)],
-    'add again': ['To bring it back with the data of the others:', ...indent(rejoin)],
+    'add again': ['To rebuild it from the other members:', ...indent(rejoin)],
     'free space': suggestFreeingSpace(context),
     none: [],
   }[failure?.remedy ?? 'replace'];
@@ -72,7 +72,7 @@ function describeStartup(
     ...(isAlone ? [] : ['whether the other members have removed it']),
   ];
   if (isVersionKnown) {
-    const condition = isAlone ? '' : ', if a majority of its cluster runs';
+    const condition = isAlone ? '' : ', if a majority of its cluster is running';
     return { verdict: `etcd ${version} would start and serve${condition}.`, notChecked };
   }
   const reason = version === undefined ? 'the files do not show its version' : `version ${version} is not known`;
@@ -92,7 +92,7 @@ function listWarnings({ database }: MemberFiles, { facts }: CheckedLog): readonl
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
   const database = await readMemberDatabase(files);
   return [
-    'Do not start etcd: it would begin a new log, and could lose its next writes.',
+    'Do not start etcd: it would create a new log, and could lose its next writes.',
     'With --initial-cluster-state=new in a running cluster, it would exit: "has already been bootstrapped".',
     ...suggestMemberReplacement(await collectAdviceContext(undefined, files, database)),
   ];
@@ -121,7 +121,7 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   return [
     'Its log is intact from entry 1, so let etcd rebuild its database from it. That loses no write:',
     ...indent(rebuild),
-    'Use what follows only if that fails.',
+    'Use the steps below only if that fails.',
   ];
 }
 
@@ -129,7 +129,7 @@ function suggestMemberReplacement(context: AdviceContext): readonly string[] {
   const [restoreText, ...restoreSteps] = suggestRestore(context);
   if (context.members.length === 1) return [`It is the only member, so ${restoreText}`, ...restoreSteps];
   return [
-    'If most of the other members run, they have all data. Replace this one:',
+    'If most of the other members are running, they have all the data. Replace this one:',
     ...indent(buildProcedures(context).rejoin),
     'If most of them are lost, run `raft log diff` on all data directories: another member may have newer data.',
     `If none has, stop all members and ${restoreText}`,
@@ -144,10 +144,10 @@ function suggestRestore(context: AdviceContext): readonly string[] {
   if (!restoresBackup && database?.ok && database.consistentIndex >= commitIndex)
     return [`restore its database. That loses any writes after entry ${database.consistentIndex}:`, ...indent(restore)];
   return [
-    'salvage what is left. If you have a backup, add --backup FILE: the writes since then can come back too.',
+    'salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.',
     ...(members.length === 1
       ? []
-      : ["  # Also name copies of the other members' data directories: they fill the holes."]),
+      : ["  # Also name copies of the other members' data directories: they fill the gaps."]),
     ...indent(formatSalvage(context)),
     'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
     ...indent(buildProcedures({ ...context, database: undefined }).restore),
@@ -169,7 +169,7 @@ function suggestFreeingSpace({ members, database, installation }: AdviceContext)
 function suggestDisarming({ members, installation }: AdviceContext, files: MemberFiles | undefined): readonly string[] {
   if (files?.alarms.some(({ isCorrupt }) => isCorrupt) !== true) return [];
   const etcdctl = formatEtcdctl(members, formatTlsFlags(installation));
-  return ['When only members with good data run, clear the alarm:', `  ${etcdctl} alarm disarm`];
+  return ['Once only members with good data are running, clear the alarm:', `  ${etcdctl} alarm disarm`];
 }
 
 function indent(lines: readonly string[]): readonly string[] {
@@ -198,7 +198,7 @@ async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly st
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
   const quotedPath = quoteShellArg(directory);
   return [
-    `etcd does not use ${quotedPath}/wal and ${quotedPath}/snap. If they have the data that you miss, with etcd stopped:`,
+    `etcd does not use ${quotedPath}/wal and ${quotedPath}/snap. If they hold your missing data, with etcd stopped:`,
     ...suggestMoveIntoMember(quotedPath, await files.list('../..')),
   ];
 }

@@ -78,7 +78,7 @@ function findFatalEntry(memberFiles: MemberFiles & StartFromSnapshot): StartupFa
     return createWontStartFailure(`entry ${wal.undecodableIndex} cannot be decoded`, 'unmarshal should never fail');
   if (!isVersionKnown || wal.unknownRequestIndex <= Math.max(snapshotIndex, database?.consistentIndex ?? 0))
     return undefined;
-  const reason = `entry ${wal.unknownRequestIndex} has a type of request that etcd ${version} does not know`;
+  const reason = `entry ${wal.unknownRequestIndex} has a request type that etcd ${version} does not support`;
   return {
     ...createWontStartFailure(reason, 'not implemented'),
     notes: ['If a newer version of etcd wrote this entry, start that version instead.'],
@@ -119,7 +119,7 @@ function findAlarm({ database, alarms }: MemberFiles, { facts }: CheckedLog): St
   const isIntact = !isCulprit || database?.members.length === 1;
   return {
     text: `etcd would start, but refuse reads and writes: it has a CORRUPT alarm for ${culprit}.`,
-    notes: [`The alarm means that the data of ${culprit} differed from that of the others.`],
+    notes: [`The alarm means that the data of ${culprit} differed from the other members' data.`],
     remedy: isIntact ? 'none' : 'replace',
     isIntact,
   };
@@ -147,7 +147,7 @@ function findSilentTruncation(
     notes: isLossCertain
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
-          'Did the machine lose power? Then this was its last write, which it had not confirmed to anybody: start etcd.',
+          'Did the machine lose power? Then this was its last write, which it had not acknowledged: start etcd.',
           'If not, its disk has lost data: do not start it.',
         ],
   };
@@ -166,7 +166,7 @@ function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: Che
     };
   if (isLogIntact) return undefined;
   return {
-    text: 'etcd would start: it does not need what is damaged.',
+    text: 'etcd would start: it does not need the damaged data.',
     notes: [
       'It can fail later if it must start from an older snapshot. Something changed its files, so check the disk.',
     ],

@@ -227,7 +227,7 @@ export class WalReader implements ForeignReader {
   #reportDamage(record: WalRecord | undefined, { offset, endOffset, isTorn, isTail }: DamagedRegion): void {
     const recordText = this.#describeRecord(record);
     if (isTail && isTorn) {
-      const detail = `${recordText} was not written to its end. etcd removes it when it starts`;
+      const detail = `${recordText} was only partly written. etcd removes it when it starts`;
       this.#report({ kind: 'torn-tail', offset, end: endOffset, detail, fatal: false });
       return;
     }

@@ -209,8 +209,8 @@ export class BoltReader implements ForeignReader {
     this.#hasUnlocatedDamage = true;
     const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
     const detail = isCutOff
-      ? `the file is cut short: its pages need ${pageCount * pageSize} bytes`
-      : (reason ?? `page ${pageId} is damaged, and with it the entries that it has or leads to`);
+      ? `the file is truncated: its pages need ${pageCount * pageSize} bytes`
+      : (reason ?? `page ${pageId} is damaged, along with the entries that it holds or points to`);
     this.#visitor.onProblem({ kind: 'damaged-page', ...region, detail, fatal: true });
   }
 }

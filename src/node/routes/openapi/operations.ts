@@ -195,7 +195,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/sessioncommand': {
     ...COMMON_COMMAND_FIELDS,
     id: 'sendSessionCommand',
-    summary: 'The same in a session, so that it is safe to repeat.',
+    summary: 'Apply a command in a session, so that it is safe to repeat.',
     parameters: SESSION_PARAMETERS.map((parameter) => ({ ...parameter, required: true })),
   },
   'POST /raft/commands': {
@@ -240,7 +240,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [
       defineQueryParameter('key', 'Either this or `prefix`.'),
       defineQueryParameter('prefix', 'Either this or `key`.'),
-      defineQueryParameter('from', 'The first index to report. Required on nodes that do not lead.', integer),
+      defineQueryParameter('from', 'The first index to report. Required on all nodes but the leader.', integer),
       defineQueryParameter(
         'together',
         '`true`: accept several changes with the same index. All but the last have `more`.',
@@ -274,7 +274,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /raft/stats': {
     id: 'getStats',
     tag: 'cluster',
-    summary: 'The same, with measurements and recent events.',
+    summary: 'The status of the node, with measurements and recent events.',
     response: toJsonContent(schemas.nodeReport),
     errors: [],
   },
@@ -298,7 +298,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/setconfiguration': {
     id: 'setConfiguration',
     tag: 'cluster',
-    summary: 'The same for programs of peterbourgon/raft. Errors are text.',
+    summary: 'Replace the members, for peterbourgon/raft clients. Errors are plain text.',
     isDeprecated: true,
     body: toJsonContent(schemas.setConfigurationRequest),
     response: TEXT_CONTENT,

@@ -52,7 +52,7 @@ export class LogMaintenance {
     }
     if (this.#isLogMissing && !wasLogMissing)
       this.#deps.logger.warn(
-        'The log of this node was deleted or replaced while it runs. What it knows is gone when it stops.',
+        'The log of this node was deleted or replaced while it was running. Its data will be lost when it stops.',
       );
   }
 }

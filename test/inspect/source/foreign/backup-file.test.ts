@@ -36,7 +36,7 @@ describe('a backup', () => {
   it.each([8, 30, 3_000, whole.length - 1])('that ends after %d bytes is damaged', async (length) => {
     expect(await verdictOn(whole.subarray(0, length))).toEqual({
       ok: false,
-      problems: ['its end is missing'],
+      problems: ['it is truncated'],
       advice: ['Use another backup.'],
     });
   });

@@ -265,8 +265,8 @@ describe('a backup of etcd', () => {
     ['whole', whole, []],
     ['with a wrong byte', changed, ['its SHA-256 is wrong']],
     ['without its end', whole.subarray(0, 20_000), ['16896 bytes are missing', 'its SHA-256']],
-    ['without its last byte', whole.subarray(0, -1), ['a part of its SHA-256: "snapshot missing hash"']],
-    ['without all that names its program', whole.subarray(0, 9_000), ['unknown which program has written it']],
+    ['without its last byte', whole.subarray(0, -1), ['including part of its SHA-256: "snapshot missing hash"']],
+    ['without all that names its program', whole.subarray(0, 9_000), ['the program that wrote it is unknown']],
   ])('%s', async (_, bytes, problems) => {
     await using dir = await TempDir.make();
     const path = await dir.write('backup.db', bytes);

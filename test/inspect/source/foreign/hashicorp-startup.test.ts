@@ -84,11 +84,11 @@ describe('Nomad', () => {
     ['a free list without its page ID', patch(RAFT_DB, FREE_LIST_OFFSET, [0]), 'list of free pages'],
     ['a used page on the free list', patch(RAFT_DB, FREE_LIST_OFFSET + 16, [12]), 'list of free pages'],
     ['a broken command', patchCommand(33, 1, 0xc1), 'entry 33, which cannot be decoded'],
-    ['an impossible type', patchCommand(33, 0, 120), 'entry 33, which has an impossible type'],
+    ['an impossible type', patchCommand(33, 0, 120), 'entry 33, which has an invalid type'],
   ])('would panic with %s, and the advice says what is lost', async (_, change, reason) => {
     const { ok, failure, verdict, advice } = await verifyChanged('nomad-server', change);
     expect({ ok, failure, verdict }).toEqual({ ok: false, failure: expect.stringContaining(reason) });
-    expect(advice.join('\n')).toContain('(2026-12-26T12:09:22.057Z) are lost, among them its log from entry 29 to 38');
+    expect(advice.join('\n')).toContain('(2026-12-26T12:09:22.057Z) are lost, including its log from entry 29 to 38');
   });
 
   it.each<[string, Change, string]>([
@@ -152,7 +152,7 @@ describe('Nomad', () => {
   it('gets the advice for an only server first if its files list no other', async () => {
     const { advice } = await verifyChanged('nomad-server', write(RAFT_DB, HEALTHY_LOG.subarray(0, 8 * PAGE_BYTES)));
     expect(advice[0]).toMatch(/^Its files list no other server.* from its last snapshot/);
-    expect(advice).toContain('Go on only if that worked. An only server would come back empty.');
+    expect(advice).toContain("Continue only if that worked. A cluster's only server would restart empty.");
   });
 
   it('gets a note if its log ends before its snapshot', async () => {
@@ -186,7 +186,7 @@ describe('Nomad', () => {
 describe('raft.db', () => {
   it('that is cut short has one problem', () => {
     const { problems } = readForeign(RAFT_BOLTDB, HEALTHY_LOG.subarray(0, 8 * PAGE_BYTES));
-    expect(problems.map(({ detail }) => detail)).toEqual(['the file is cut short: its pages need 65536 bytes']);
+    expect(problems.map(({ detail }) => detail)).toEqual(['the file is truncated: its pages need 65536 bytes']);
   });
 
   it('of a running server may reuse the page of its free list during the read', () => {
@@ -209,7 +209,7 @@ describe('Consul', () => {
   it('has the servers of its snapshot if its log has no configuration', async () => {
     const { summary, verdict } = await verifyChanged('consul');
     expect(summary?.facts.find(({ name }) => name === 'servers')?.value).toContain('at 127.0.0.1:26531');
-    expect(verdict).toBe('Consul would start and serve once most servers of its cluster run.');
+    expect(verdict).toBe('Consul would start and serve once most servers in its cluster are running.');
   });
 
   it('gets a peers.json only on the server that it names, after a copy of the log', async () => {

@@ -236,7 +236,7 @@ describe('whether a server would start', () => {
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
       code: 'no-such-file',
       suggestions: [
-        expect.stringContaining('If the other servers run, start this one'),
+        expect.stringContaining('If the other servers are running, start this one'),
         expect.stringMatching(/^If it is the only one, do not start it yet, .* after entry 84 \(2026-.*Z\) are lost/),
         expect.stringContaining(` && mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/ &&`),
         expect.stringContaining(`  (cd ${moved} && sha256sum `),
@@ -279,7 +279,7 @@ describe('whether a server would start', () => {
         createServerFiles(join(FIXTURES, 'vault/v1/raft')),
         { raftDirectory: '.', damageConsequence: '', readLastIndex: async () => 1n },
       );
-      expect(advice[0]).toMatch(/^If most of the other servers run/);
+      expect(advice[0]).toMatch(/^If most of the other servers are running/);
     });
 
     it('is not doubted for raft.db', async () => {
@@ -301,7 +301,7 @@ describe('whether a server would start', () => {
     expect(
       suggestServerReplacement('Vault', { ...names, state: { path: 'vault.db', index: 40n }, lastIndex: 42n }),
     ).toEqual([
-      'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, among them its log from entry 41 to 42. With Vault stopped:',
+      'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, including its log from entry 41 to 42. With Vault stopped:',
       '  flock --verbose -n 0 < DIR/vault.db && mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
       '  # Start Vault.',
       '  vault operator unseal',

@@ -51,7 +51,7 @@ describe('a member with intact files', () => {
     ['a NOSPACE alarm', [alarm(1n, 1n)], /refuse writes/],
     ['a CORRUPT alarm', [alarm(1n, 2n)], /CORRUPT alarm for this member/],
     ['an entry that cannot be decoded', [Uint8Array.of(0x22, 0x7f, 1)], /entry 2 cannot be decoded/],
-    ['a request of an unknown type', [field(999, message(1n))], /entry 2 has a type of request that etcd 3.5 does not/],
+    ['a request of an unknown type', [field(999, message(1n))], /entry 2 has a request type that etcd 3.5 does not/],
   ])('does not serve after %s', async (_, commands, failure) => {
     expect((await verifyCommands(setVersion('3.5.0'), ...commands)).failure).toMatch(failure);
   });
@@ -71,7 +71,9 @@ describe('a member with intact files', () => {
     cpSync(join(FIXTURES, 'kubernetes'), dir.path, { recursive: true });
     writeFileSync(join(dir.path, 'member/snap/db'), 'junk', { flag: 'a' });
     writeFileSync(join(dir.path, 'member/wal/0000000000000001-000000000000003e.wal'), '');
-    expect((await verify(dir.path)).verdict).toBe('etcd 3.5 would start and serve, if a majority of its cluster runs.');
+    expect((await verify(dir.path)).verdict).toBe(
+      'etcd 3.5 would start and serve, if a majority of its cluster is running.',
+    );
   });
 
   it('keeps what its database has applied beyond the commit index', async () => {

@@ -153,7 +153,7 @@ it('a lease that is too long is not granted', () => {
       { type: 'other', field: 8, data },
       { ...PUT, lease: 7n },
     ]),
-  ).toEqual([undefined, 'its lease had ended']);
+  ).toEqual([undefined, 'its lease had expired or been revoked']);
 });
 
 it('a condition with the value of another target compares with 0', () => {

@@ -96,7 +96,7 @@ describe('the history of a key in Consul', () => {
   it('says why a write did nothing', async () => {
     expect(await wordsOf('config/db')).toEqual([
       '7 created: "one"',
-      '8 not changed: it was the same before',
+      '8 not changed: it already had this value',
       '9 "one" -> "two"',
       '10 not changed: its condition was false',
       '25 "two" -> "four"',
@@ -109,15 +109,15 @@ describe('the history of a key in Consul', () => {
       '21 created: "host-1", locked by session 9226ce3b "deploy" of node web-1',
       '22 not changed: another session holds the lock',
       '23 not changed: its session does not hold the lock',
-      '27 released, because session 9226ce3b "deploy" of node web-1 ended: it expired or was destroyed',
+      '27 released, because session 9226ce3b "deploy" of node web-1 was invalidated: it expired or was destroyed',
       '35 "host-1" -> "host-3", locked by session 2505eab2 of node web-1',
       '36 released',
     ]);
     const ends = await Promise.all(['other', 'web', 'node'].map((name) => historyOf(`locks/${name}`)));
     expect(ends.map(([, deleted]) => deleted?.change)).toEqual([
-      'DELETED, because session 93125026 of node web-1 ended: check "ping" was critical',
-      'DELETED, because session 5546cfbd of node web-1 ended: service "web" was deregistered',
-      'DELETED, because session 2505eab2 of node web-1 ended: the node was deregistered',
+      'DELETED, because session 93125026 of node web-1 was invalidated: check "ping" was critical',
+      'DELETED, because session 5546cfbd of node web-1 was invalidated: service "web" was deregistered',
+      'DELETED, because session 2505eab2 of node web-1 was invalidated: the node was deregistered',
     ]);
   });
 
@@ -152,7 +152,7 @@ describe('the history of a key in Consul', () => {
       '16 app/tmp/': 'DELETED, if it existed',
       '21 locks/deploy': 'written: "host-1", locked by session 9226ce3b, if it was free',
       '27 locks/deploy':
-        'released or DELETED, if it held the lock, because session 9226ce3b ended: it expired or was destroyed',
+        'released or DELETED, if it held the lock, because session 9226ce3b was invalidated: it expired or was destroyed',
     });
   });
 });

@@ -43,9 +43,7 @@ it('a state is refused if it depends on an uncertain transaction', async () => {
   const entries = Array.from({ length: 11 }, (_, i) => ({ index: i + 1, term: 2, text: i < 10 ? 'x' : TRANSACTION }));
   await dir.write(`raft/wal/${segmentFile(1, 0)}`, new SegmentWriter(1, 0).batch(...entries).file());
   const source = createLogSource(await locateAnyLog(dir.path));
-  await expect(readKeyState(source, { needsValue: () => true })).rejects.toThrow(
-    'Entry 11 is a transaction of OpenBao',
-  );
+  await expect(readKeyState(source, { needsValue: () => true })).rejects.toThrow('Entry 11 is an OpenBao transaction');
 });
 
 it('verify names OpenBao and its command', async () => {

@@ -77,14 +77,16 @@ export function buildOpenShiftProcedures(context: AdviceContext, root: string): 
   const backup = requireVariable('BACKUP', 'a directory that cluster-backup.sh wrote');
   const saveFiles = `cp -aT ${context.dataDirectory}/member ${context.oldDirectory}`;
   return {
-    rejoin: ['# Follow "Replacing an unhealthy etcd member" in the manual of OpenShift, whose operator manages them.'],
+    rejoin: [
+      '# Follow "Replacing an unhealthy etcd member" in the OpenShift manual: its operator manages the members.',
+    ],
     restore: [
-      '# "Restoring to a previous cluster state" in the manual of OpenShift has the steps before and after this one.',
+      '# "Restoring to a previous cluster state" in the OpenShift manual has the steps before and after this one.',
       runBelow(root, `/usr/local/bin/cluster-restore.sh ${backup}`),
     ],
     restoresBackup: true,
     continueAlone: [
-      '# First stop etcd on the other hosts. The script exists since OpenShift 4.18.',
+      '# First stop etcd on the other hosts. The script requires OpenShift 4.18 or later.',
       ...chainCommands([saveFiles, runBelow(root, '/usr/local/bin/quorum-restore.sh')]),
     ],
   };

@@ -138,7 +138,7 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
       `  ${program} server --cluster-reset --cluster-reset-restore-path=${quotedPath}`,
     ];
   const noHashNote =
-    'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: then its end is missing.';
+    'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: if this is a backup, it is truncated.';
   return [
     ...(hasHash ? [] : [noHashNote]),
     'To restore it into a new data directory, which lacks all later writes:',
@@ -152,7 +152,7 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
   const source = quotedPath.replace(/\/member\/snap\/db(?='?$)/, '');
   const caveat = findFact(report.facts, 'hash') === 'wrong' ? ' A changed byte inside a value can go unnoticed.' : '';
   return [
-    'If the cluster runs, save a new backup with `etcdctl snapshot save`.',
+    'If the cluster is running, save a new backup with `etcdctl snapshot save`.',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',
     `If there is none, or it is too old, salvage this one. Add an older one with --backup FILE.${caveat}`,
     `  raft log salvage ${source} --output rescued.db`,

@@ -89,7 +89,7 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
   if (expectedBytes > databaseBytes && (yield { position: expectedBytes - 1, length: 1 }).length === 0)
     problems.push(`${expectedBytes - databaseBytes} bytes are missing at its end`);
   if (trailingBytes !== 0 && !isBackup)
-    problems.push('its last bytes are missing, among them a part of its SHA-256: "snapshot missing hash"');
+    problems.push('its last bytes are missing, including part of its SHA-256: "snapshot missing hash"');
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
   if (hashMatches === false)
     problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');

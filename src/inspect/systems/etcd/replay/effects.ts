@@ -71,7 +71,8 @@ export class EtcdEffectReplay implements ForeignReplay {
     const { header, operation } = request;
     this.#replay.keys.values.origin = reread && { bytes: command, offset: 0, reread };
     const { changes, refusal, revokedLease, caveat } = this.#replay.apply(request, index);
-    const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
+    const reasonSuffix =
+      revokedLease === undefined ? '' : `, because lease ${formatEtcdId(revokedLease)} expired or was revoked`;
     // The API server makes each write depend on the key's revision. A plain put of a saved object is not its write.
     const isGuarded = operation.type === 'transaction' && operation.compare[0]?.target === 'modRevision';
     const receivingMemberName = this.#requestOrigins.findMemberName(header.id);

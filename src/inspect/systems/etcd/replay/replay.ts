@@ -141,8 +141,8 @@ export class EtcdReplay {
     if (lease !== 0n)
       preconditions.push({
         isMet: this.keys.hasLease(lease),
-        refusal: 'its lease had ended',
-        assumption: 'its lease had not ended',
+        refusal: 'its lease had expired or been revoked',
+        assumption: 'its lease was still active',
       });
     if (keepsValue || keepsLease)
       preconditions.push({

@@ -31,7 +31,7 @@ export class RevisionCounter {
 
   /** Counts a record. Returns a description of the problem if it is invalid, otherwise undefined. */
   addRecord({ key, value, isBucket }: BoltItem): string | undefined {
-    if (isBucket || key.length < REVISION_KEY_BYTES || key[8] !== UNDERSCORE) return 'has a key that is no revision';
+    if (isBucket || key.length < REVISION_KEY_BYTES || key[8] !== UNDERSCORE) return 'has a key that is not a revision';
     const revision = decodeUint64BE(key);
     this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeKeyVersion(value);

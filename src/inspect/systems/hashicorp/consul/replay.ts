@@ -20,8 +20,8 @@ const TRANSACTION_TYPE = 8;
 
 /** Why a successful single-key request changed nothing, by operation. */
 const NO_EFFECT_REASONS: Readonly<Record<string, string>> = {
-  set: 'it was the same before',
-  cas: 'it was the same before',
+  set: 'it already had this value',
+  cas: 'it already had this value',
   delete: 'the key did not exist',
   'delete-cas': 'the key did not exist',
 };
@@ -38,7 +38,7 @@ export class ConsulReplay {
   constructor({ isComplete, needsValue }: ForeignReplayOptions) {
     this.#keys = new ConsulKeyStore(this.#journal, isComplete, needsValue);
     this.#catalog = new ConsulCatalog(this.#journal, isComplete, (id, session, reason) => {
-      const cause = `${describeSession(id, session)} ended: ${reason}`;
+      const cause = `${describeSession(id, session)} was invalidated: ${reason}`;
       this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#currentIndex, cause });
     });
   }

@@ -58,9 +58,9 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
       : suggestLocalStateRecovery(program, server, condition);
   if (isOnlyServer) return suggestOwnRecovery('It is the only server, so');
   const clusterSteps = [
-    'If most of the other servers run, they have all data. Replace this one. On one of them:',
+    'If most of the other servers are running, they have all the data. Replace this one. On one of them:',
     `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
-    'Go on only if that worked. An only server would come back empty.',
+    "Continue only if that worked. A cluster's only server would restart empty.",
     `Then here, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
     `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
@@ -126,7 +126,7 @@ export function suggestLocalStateRecovery(
 function describeLostWrites({ state, lastIndex = 0n }: ServerDetails): string {
   const { index = 0n, timeMs } = state ?? {};
   const time = timeMs === undefined ? '' : ` (${new Date(timeMs).toJSON()})`;
-  const entries = lastIndex > index ? `, among them its log from entry ${index + 1n} to ${lastIndex}` : '';
+  const entries = lastIndex > index ? `, including its log from entry ${index + 1n} to ${lastIndex}` : '';
   return `Any writes after entry ${index}${time} are lost${entries}.`;
 }
 
@@ -169,7 +169,7 @@ function suggestStoppedTest(
 
 /** Returns the content of a `peers.json` with one server, as a shell argument. */
 function formatPeersArgument({ id, address }: Partial<Peer>): string {
-  const unknownAddress = requireVariable('RAFT_ADDRESS', 'its HOST:PORT for Raft');
+  const unknownAddress = requireVariable('RAFT_ADDRESS', 'its Raft HOST:PORT');
   if (id === undefined) return `'[{"id":"'${UNKNOWN_ID}'","address":"'${unknownAddress}'"}]'`;
   if (address === undefined) return `${quoteShellArg(`[{"id":"${id}","address":"`)}${unknownAddress}'"}]'`;
   return quoteShellArg(JSON.stringify([{ id, address }]));

@@ -24,8 +24,7 @@ export interface LogStoreDetails {
   readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
-const OPENBAO_NOTE =
-  'This log has transactions of OpenBao. Below, read OpenBao for Vault, and run bao in place of vault.';
+const OPENBAO_NOTE = 'This log has OpenBao transactions. Below, read OpenBao for Vault, and run bao in place of vault.';
 
 export async function diagnoseHashicorpStartup(
   log: CheckedLog,
@@ -151,7 +150,7 @@ function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): s
 }
 
 function describeStartCondition(program: Program, id: string | undefined, servers: readonly Peer[] = []): string {
-  const quorum = servers.length === 1 ? [] : ['most servers of its cluster run'];
+  const quorum = servers.length === 1 ? [] : ['most servers in its cluster are running'];
   if (program !== 'Vault') return [' and serve', ...quorum].join(' once ');
   // Under an ID that is not a member, Vault unseals, but stays on standby.
   const memberIds = servers.map((peer) => peer.id).join(' or ') || 'its ID in the cluster';
@@ -225,7 +224,7 @@ function describeMissingFiles(
   if (reports.size > 0) return [];
   if (program === 'Vault')
     return [
-      `Vault also needs ${VAULT_DATABASE_FILE}, which is not beside this log. Without it, it would not start as a member.`,
+      `Vault also needs ${VAULT_DATABASE_FILE}, which is not next to this log. Without it, it would not start as a member.`,
     ];
   if (first === undefined || first.index === 1n) return [];
   const name = program ?? 'its server';

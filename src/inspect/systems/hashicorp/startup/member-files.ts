@@ -122,8 +122,8 @@ function checkMembership({ program, server }: Member): Finding | undefined {
   return {
     failure: `would run outside its cluster until a leader adds it: its ID ${id} is not among ${formatServerList(servers)}`,
     advice: [
-      `If it was removed and the others run, start ${program} and let it join them.`,
-      `If it was recovered with a wrong ID and no other server runs, make it the only one. With ${program} stopped:`,
+      `If it was removed and the others are running, start ${program} and let it join them.`,
+      `If it was recovered with a wrong ID and no other server is running, make it the only one. With ${program} stopped:`,
       `  ${suggestPeersFile(program, server, address === undefined ? { id } : { id, address })}`,
     ],
   };

@@ -52,7 +52,7 @@ export async function checkPendingEntries(
     if (shownKind === 'configuration' && decodeMsgpack(command) === undefined)
       result.failure ??= `would not start: the configuration in entry ${index} cannot be decoded`;
     else if (shownKind === 'unknown' || verdict === 'impossible-type')
-      result.failure ??= `would panic when it applies entry ${index}, which has an impossible type`;
+      result.failure ??= `would panic when it applies entry ${index}, which has an invalid type`;
     else if (verdict === 'undecodable')
       result.failure ??= `would panic when it applies entry ${index}, which cannot be decoded`;
     else if (verdict === 'unknown-type')
