@@ -93,7 +93,9 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const stats = getField(json, 'stats');
   if (status === undefined || !isServiceStats(stats)) return undefined;
   const certificate = parseCertificateValidity(getField(json, 'certificate'));
-  return { status, stats, ...(certificate === undefined ? {} : { certificate }) };
+  const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
+  const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
+  return { status, stats, ...(certificate && { certificate }), ...(healed && { healed }) };
 }
 
 function parseCertificateValidity(value: unknown): Validity | undefined {

@@ -3,6 +3,7 @@ import { HttpForwarder } from '../client/forward.ts';
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
+import type { NodeReport } from '../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
@@ -41,7 +42,9 @@ const CLOSE_GRACE_MS = 1_000;
 /** Timeout for fetching a peer's status on behalf of a client. It is shorter than that client's own timeout. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
 
-export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
+export interface HttpNetworkOptions
+  extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'>,
+    Pick<NodeReport, 'healed'> {
   /** The address to listen on. Default: 127.0.0.1, so that a node is exposed to other hosts only on request. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
@@ -183,13 +186,14 @@ export class HttpNetwork implements Network {
   }
 
   #buildClientRoutes({ self, commands }: NetworkNode) {
-    const { machine, version, tls } = this.#options;
+    const { machine, version, tls, healed } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
       service: this.#raftServer,
       probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
+      healed,
       node: {
         clusterId,
         incarnation,

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { NodeReport } from '../client/protocol/schema.ts';
 import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
@@ -29,7 +30,7 @@ import { VERSION } from './version.ts';
 
 const MEMBERSHIP_POLL_MS = 100;
 
-export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
+export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'>, Pick<NodeReport, 'healed'> {
   /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
   readonly createMachine?: MachineType['create'] | undefined;
   /** The cluster id. If undefined, a new data directory derives it from `peers`. */
@@ -105,6 +106,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     dataDir: options.dataDir,
     machine,
     version: VERSION,
+    healed: options.healed,
     logger,
     tls,
     quickHttp: options.quickHttp,

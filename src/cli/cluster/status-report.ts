@@ -2,7 +2,9 @@
 // node's `part` is its voting rights, such as voter or learner.
 
 import type { MemberStatus } from '../../client/protocol/schema.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { mergeBusyMachines } from '../../operate/health/busy-machines.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,
@@ -37,9 +39,12 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = overview.problems.flatMap(renderProblem);
+  const problems = mergeBusyMachines(overview).flatMap(renderProblem);
   const notes = overview.system?.notes ?? [];
-  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...notes, ...problems];
+  const healings = overview.events
+    .filter(({ type }) => type === 'healed')
+    .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
+  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...notes, ...healings, ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
 }

@@ -20,6 +20,7 @@ are already running, and nodes that were removed from the cluster.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
     const status = await startStoppedNodes(flags.dir, splitNodeNames(argv));
-    this.printResult(status, () => renderClusterTable(status));
+    const notes = status.events.map(({ node, message }) => `${node} ${message}.`);
+    this.printResult(status, () => [renderClusterTable(status), ...notes].join('\n'));
   }
 }

@@ -28,7 +28,7 @@ interface Context {
 }
 
 /** How to start the node. `isJoining`: a leader has just been found, and the node asks it to be added. */
-type Start = Pick<NodeOptions, 'join'> & { readonly isJoining: boolean };
+type Start = Pick<NodeOptions, 'join' | 'healed'> & { readonly isJoining: boolean };
 
 /** Like `runNode`, but bootstraps, joins or rejoins as the volume requires, and waits for as long as that takes. */
 export async function runAutoJoin(
@@ -133,7 +133,7 @@ async function tryToJoin(context: Context, node: WaitingNode, state: Volume['sta
     withProgress: (_client, _view, change) => change(),
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
-  return { join, isJoining: true };
+  return { join, isJoining: true, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
 }
 
 async function askLeader({ options, seeds, tls }: Context, state: Volume['state']) {
@@ -146,7 +146,7 @@ async function askLeader({ options, seeds, tls }: Context, state: Volume['state'
  * Runs the node, and asks for a leader until one tells whether the volume is that of a member. If it is not, stops the
  * node. `wasMember` thus tells a removal during this run from one before it.
  */
-async function runAndCheckMembership(context: Context, { join, isJoining }: Start, runOptions: RunNodeOptions) {
+async function runAndCheckMembership(context: Context, { isJoining, ...start }: Start, runOptions: RunNodeOptions) {
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
   let wasMember = isJoining;
@@ -157,7 +157,7 @@ async function runAndCheckMembership(context: Context, { join, isJoining }: Star
       wasMember = type === 'run';
     }
   };
-  const running = runNode({ ...context.options, join }, { ...runOptions, signal, keepsDamagedData: true });
+  const running = runNode({ ...context.options, ...start }, { ...runOptions, signal, keepsDamagedData: true });
   void checkMembership();
   const stopReason = await running.finally(() => stop.abort());
   return { stopReason, wasMember };

@@ -68,7 +68,8 @@ async function retryRejoin(
         withProgress: (_client, _view, change) => change(),
       });
       logger.info(`the damaged data is in ${oldDataDir}`);
-      return { ...options, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
+      const healed = { atMs: Date.now(), oldDataDir };
+      return { ...options, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
       const { code, message } = toRaftError(error);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.

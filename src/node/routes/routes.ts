@@ -51,6 +51,7 @@ export interface ClientRoutesOptions {
   /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports the disk's current status. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
+  readonly healed?: NodeReport['healed'];
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
@@ -266,7 +267,13 @@ async function handleReadiness(service: RaftService): Promise<RouteResponse> {
 
 function buildNodeReport(options: ClientRoutesOptions): NodeReport {
   const certificate = options.getCertificateValidity?.();
-  return { status: buildNodeStatus(options), stats: options.service.stats(), ...(certificate && { certificate }) };
+  const { service, healed } = options;
+  return {
+    status: buildNodeStatus(options),
+    stats: service.stats(),
+    ...(certificate && { certificate }),
+    ...(healed && { healed }),
+  };
 }
 
 async function handlePeerProbe(options: ClientRoutesOptions, { query }: RouteRequest): Promise<RouteResponse> {

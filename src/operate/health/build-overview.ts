@@ -70,6 +70,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
   const knownLastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
+  const stopCause = probeFailure?.stopCause;
   const { disk, loopDelay } = report?.stats.latencies ?? {};
   return {
     id,
@@ -78,6 +79,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     state,
     reachable: probeFailure === undefined,
     reason: probeFailure?.reason ?? null,
+    ...(stopCause === undefined ? {} : { stopCause, reason: `it ${stopCause}` }),
     answeredAtMs,
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,

@@ -1,3 +1,4 @@
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import type { ServiceEvent } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
@@ -31,11 +32,18 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
     listedMessages.add(message);
     return isNew;
   };
-  return events
+  return [...events, ...nodes.flatMap(({ name, report }) => listHealingEvents(name, report))]
     .sort((a, b) => a.atMs - b.atMs)
     .filter(isFirstOccurrence)
     .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
+}
+
+export function listHealingEvents(node: string, report: NodeReport | null): readonly ClusterEvent[] {
+  if (report?.healed === undefined) return [];
+  const { atMs, oldDataDir } = report.healed;
+  const message = `found damaged data and rejoined to copy it from the other nodes; the old files are in ${oldDataDir}`;
+  return [{ atMs, node, type: 'healed', message }];
 }
 
 /** Assumed maximum skew between the nodes' clocks. */
@@ -80,7 +88,7 @@ function describeServiceEvent(event: ServiceEvent, getName: (id: string) => stri
       return `became leader in term ${event.term}`;
     case 'role':
       if (event.role === 'pre-candidate') return 'lost contact with the leader';
-      return event.previous === 'leader' ? `stopped leading: ${event.reason}` : undefined;
+      return event.previous === 'leader' ? `stepped down: ${event.reason}` : undefined;
     case 'configuration': {
       const voters = event.voters.map(getName).join(', ');
       const learners = event.learners.length === 0 ? '' : `; learners ${event.learners.map(getName).join(', ')}`;
@@ -89,14 +97,14 @@ function describeServiceEvent(event: ServiceEvent, getName: (id: string) => stri
         : `members are changing from ${event.oldVoters.map(getName).join(', ')} to ${voters}${learners}`;
     }
     case 'caughtUp':
-      return 'has its lost entries again';
+      return 'recovered its lost entries';
     case 'outdated':
       return 'stopped voting: its data is outdated';
     case 'removed':
       return 'was removed from the cluster';
     case 'slow':
       return event.what === 'disk'
-        ? `a write to disk took ${formatDuration(event.tookMs, 'precise')}`
-        : `the process did not run for ${formatDuration(event.tookMs, 'precise')}`;
+        ? `fsync took ${formatDuration(event.tookMs, 'precise')}`
+        : `the process stalled for ${formatDuration(event.tookMs, 'precise')}`;
   }
 }

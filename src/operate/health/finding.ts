@@ -60,7 +60,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
     ...(stopped.length === 0 ? [] : [start]),
     ...(notListening.length === 0 ? [] : [formatRestartAdvice(notListening)]),
     ...suggestForFailure(others, ['silent'], (names) => [
-      `Check on the machine of ${names} whether the process is paused, short of CPU, or waits for its disk.`,
+      `Check on the machine of ${names} whether the process is paused, short of CPU, or blocked on disk I/O.`,
     ]),
     ...suggestNetworkChecks(others),
     ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),

@@ -42,6 +42,8 @@ export interface ProbeFailure {
   readonly denial?: Denial;
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
+  /** Which command stopped the node, as a phrase to follow its name. */
+  readonly stopCause?: string | undefined;
   /** The id of the node that responded instead of the expected one. */
   readonly responderId?: string;
   /** Whether the node that responded instead has never committed an entry. */

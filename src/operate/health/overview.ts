@@ -63,6 +63,8 @@ export interface NodeOverview {
   readonly reachable: boolean;
   /** Why this host gets no response from the node, as a clause; else null. A peer may still relay the node's report. */
   readonly reason: string | null;
+  /** Present if a command stopped this node of a local cluster: `was killed with raft cluster kill`. */
+  readonly stopCause?: string;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
   readonly version: string | null;
@@ -177,6 +179,8 @@ export interface Problem {
   readonly message: string;
   /** Next steps, best first. Commands can be pasted into a shell. */
   readonly suggestions: readonly string[];
+  /** The measured delay, for `slow-disk` and `starved`. Missing for etcd, and in recordings of earlier releases. */
+  readonly delayMs?: number;
 }
 
 export interface ClusterEvent {
@@ -186,9 +190,9 @@ export interface ClusterEvent {
   /**
    * The kind of event. `answers`: this host saw the node exit, stop responding or respond again. `role`: a node
    * became leader, stepped down or lost contact with its leader. `fault`: a test injected a fault; only in recordings
-   * of tests.
+   * of tests. `healed`: a node moved damaged data aside.
    */
-  readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'other' | 'fault';
+  readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'healed' | 'other' | 'fault';
   readonly message: string;
   /** The new term, if the node became leader. */
   readonly term?: number;

@@ -123,10 +123,10 @@ export async function stopChildren(children: readonly LaunchedNode[]): Promise<v
   clearTimeout(timer);
 }
 
-/** Returns a phrase such as `ended with exit code 65` or `was killed by SIGKILL`. */
+/** Returns a phrase such as `exited with code 65` or `was killed by SIGKILL`. */
 export function describeExit(exit: ProcessExit): string {
   if (exit.signal !== undefined) return `was killed by ${exit.signal}`;
-  return `ended with exit code ${exit.code ?? 'unknown'}`;
+  return `exited with code ${exit.code ?? 'unknown'}`;
 }
 
 /** Returns the Node.js options and script path with which a node runs this same program. */

@@ -1,12 +1,13 @@
 // Starts and signals the node processes of a local cluster.
 
-import { appendFileSync } from 'node:fs';
+import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import { listHealingEvents } from '../health/cluster-events.ts';
+import type { ClusterEvent } from '../health/overview.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
-import type { Cluster } from './cluster-format.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LocalClusterStatus, readLocalClusterStatus, renderRemovedNodes } from './cluster-status.ts';
 import { isPortFree } from './free-ports.ts';
 import { launchNodes } from './launch.ts';
@@ -14,8 +15,10 @@ import { findNodeProcess, signalNode, waitForProcessState } from './node-process
 import { createPortInUseError, getNodePort } from './prepare.ts';
 import { waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
+import { recordStop } from './stop-record.ts';
 
 const SIGNAL_TIMEOUT_MS = 5_000;
+const REPORT_TIMEOUT_MS = 2_500;
 
 /** The actions that `raft top` can perform on a node. Each resolves with a sentence that describes the result. */
 export interface TopNodeActions {
@@ -28,12 +31,13 @@ export interface TopNodeActions {
 
 /**
  * Starts the named nodes that are stopped, or all stopped nodes if none is named, and waits until they respond. Skips
- * nodes that were removed from the cluster, but throws `configuration` if one of them is named.
+ * nodes that were removed from the cluster, but throws `configuration` if one of them is named. `events` lists
+ * the nodes that found damaged data as they started.
  */
 export async function startStoppedNodes(
   dir: string | undefined,
   names: readonly string[],
-): Promise<LocalClusterStatus> {
+): Promise<LocalClusterStatus & { readonly events: readonly ClusterEvent[] }> {
   // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
   const cluster = await markEstablished(await requireCluster(dir));
   const nodes = selectNodes(cluster, names);
@@ -55,7 +59,19 @@ export async function startStoppedNodes(
   }
   const blocked = toStart.find((node) => !startable.includes(node));
   if (blocked !== undefined) throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
-  return await readLocalClusterStatus(cluster, nodes);
+  return { ...(await readLocalClusterStatus(cluster, nodes)), events: await fetchHealingEvents(cluster, startable) };
+}
+
+async function fetchHealingEvents(
+  { credentials }: Cluster,
+  nodes: readonly ClusterNode[],
+): Promise<readonly ClusterEvent[]> {
+  const probe = new NodeProbe(credentials);
+  const fetchEvents = async ({ name, url }: ClusterNode) => {
+    const result = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
+    return result.type === 'report' ? listHealingEvents(name, result.report) : [];
+  };
+  return (await Promise.all(nodes.map(fetchEvents)).finally(() => probe.close())).flat();
 }
 
 const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
@@ -65,6 +81,7 @@ export async function signalNodes(
   dir: string | undefined,
   names: readonly string[],
   signal: keyof typeof STATE_AFTER_SIGNAL,
+  command = 'raft cluster kill',
 ): Promise<LocalClusterStatus> {
   const cluster = await requireCluster(dir);
   const nodes = selectNodes(cluster, names);
@@ -81,9 +98,7 @@ export async function signalNodes(
       const message = `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
       throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
     }
-    // A killed process cannot log its own death, so append the line on its behalf.
-    const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
-    if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
+    if (signal === 'SIGKILL') await recordStop(node, 'killed', command);
   }
   return await readLocalClusterStatus(cluster, nodes);
 }
@@ -92,7 +107,7 @@ export function createTopActions({ dir }: Cluster): TopNodeActions {
   // Each action rereads `cluster.json`, because nodes may have been added.
   return {
     async stop(name) {
-      await stopNodes(selectNodes(await requireCluster(dir), [name]));
+      await stopNodes(selectNodes(await requireCluster(dir), [name]), { command: 'raft top' });
       return `${name} was stopped.`;
     },
     async start(name) {
@@ -100,12 +115,12 @@ export function createTopActions({ dir }: Cluster): TopNodeActions {
       return `${name} is running.`;
     },
     async kill(name) {
-      await signalNodes(dir, [name], 'SIGKILL');
+      await signalNodes(dir, [name], 'SIGKILL', 'raft top');
       return `${name} was killed.`;
     },
     async transfer(name) {
       const leader = await transferLeadership(toTargetCluster(await requireCluster(dir)), name);
-      return `${leader.name} leads in term ${leader.term}.`;
+      return `${leader.name} is the leader in term ${leader.term}.`;
     },
   };
 }

@@ -151,7 +151,7 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
   const message =
     certificateError === undefined
       ? `${name} runs, but does not follow the leader.${await formatLastOutput(child)}`
-      : `${name} runs, but cannot take part. ${certificateError.message}`;
+      : `${name} is running, but cannot join the cluster. ${certificateError.message}`;
   return new RaftError('unreachable', message, {
     suggestions: certificateError?.suggestions ?? ['raft status   # shows what is wrong'],
   });

@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { findNodeProcess, type ProcessLookup, signalNode, waitForProcessExit } from './node-process.ts';
+import { recordStop } from './stop-record.ts';
 
 export type StopResult =
   | 'was-stopped'
@@ -12,6 +13,8 @@ export type StopResult =
 export interface StopOptions {
   /** How long to wait after SIGTERM before sending SIGKILL. */
   readonly graceMs?: number;
+  /** The command that the user ran, such as `raft cluster stop`. `raft status` names it while the node is down. */
+  readonly command?: string;
   readonly processLookup?: ProcessLookup;
 }
 
@@ -24,7 +27,13 @@ export async function stopNodes(
   nodes: readonly ClusterNode[],
   options: StopOptions = {},
 ): Promise<readonly StopResult[]> {
-  const results = await Promise.allSettled(nodes.map((node) => stopNode(node, options)));
+  const results = await Promise.allSettled(
+    nodes.map(async (node) => {
+      const result = await stopNode(node, options);
+      if (result !== 'was-stopped' && options.command !== undefined) await recordStop(node, result, options.command);
+      return result;
+    }),
+  );
   return results.map((result) => {
     if (result.status === 'rejected') throw result.reason;
     return result.value;

@@ -34,6 +34,7 @@ export class ClusterEventHistory {
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
     // Find the same node in the previous overview, by its id or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
+    if (previousNode?.state === 'stopped' && previousNode.stopCause === undefined) this.#addStopCause(node);
     if (previousNode === undefined || previousNode.state === node.state) return;
     const message = describeStateChange(previousNode, node);
     if (message === undefined) return;
@@ -52,14 +53,22 @@ export class ClusterEventHistory {
     const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
     this.#eventsByKey.set(getEventKey(event), event);
   }
+
+  /** A command records that it stopped a node only after the exit, so a poll may see the exit first. */
+  #addStopCause(node: NodeOverview): void {
+    const [key, event] =
+      [...this.#eventsByKey].find(([, each]) => each.type === 'answers' && each.node === getNodeLabel(node)) ?? [];
+    if (key !== undefined && event !== undefined && node.stopCause !== undefined)
+      this.#eventsByKey.set(key, { ...event, message: node.stopCause });
+  }
 }
 
 const UNRESPONSIVE_MESSAGE = 'does not answer';
 
-function describeStateChange(previous: NodeOverview, { state }: NodeOverview): string | undefined {
+function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeOverview): string | undefined {
   switch (state) {
     case 'stopped':
-      return 'went down';
+      return stopCause ?? 'went down';
     case 'paused':
       return 'was paused';
     case 'silent':

@@ -26,6 +26,7 @@ import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
+import { readStopCause } from '../local/stop-record.ts';
 import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
 import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
@@ -219,8 +220,10 @@ class NativeClusterPoller implements ClusterPoller {
       const { message, suggestions } = nodeProcess;
       return { url, response: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
     }
-    if (nodeProcess.state === 'stopped')
-      return { url, response: { type: 'stopped', ...((await readLastError(node)) ?? { reason: '' }) } };
+    if (nodeProcess.state === 'stopped') {
+      const cause = (await readLastError(node)) ?? { reason: '', stopCause: await readStopCause(node) };
+      return { url, response: { type: 'stopped', ...cause } };
+    }
     // The process is running, but waits for its data to be repaired.
     if (nodeProcess.waitReason !== undefined) {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];

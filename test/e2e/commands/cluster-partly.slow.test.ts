@@ -15,7 +15,7 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   };
   await expire('node3');
   const why =
-    /node3 runs, but cannot take part\. .*: its certificate has expired, by the clock of this machine \(\S+\)\.\n.*\n {2}raft tls renew \S+tls /;
+    /node3 is running, but cannot join the cluster\. .*: its certificate has expired, by the clock of this machine \(\S+\)\.\n.*\n {2}raft tls renew \S+tls /;
 
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
     code: 0,
@@ -36,7 +36,9 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   await expire('node2');
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
     code: 69,
-    stderr: expect.stringMatching(/^Error: node2 runs, but cannot take part\. .*\n.*\n {2}raft tls renew /),
+    stderr: expect.stringMatching(
+      /^Error: node2 is running, but cannot join the cluster\. .*\n.*\n {2}raft tls renew /,
+    ),
   });
 });
 
@@ -49,6 +51,6 @@ it('a cluster starts without the node that has lost its data, and does not call 
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^node2 +stopped +- /m),
-    stderr: expect.stringMatching(/^node2 ended with exit code 65 .*\n.*node2 is empty, but/),
+    stderr: expect.stringMatching(/^node2 exited with code 65 .*\n.*node2 is empty, but/),
   });
 });

@@ -199,5 +199,5 @@ it('a node that lost its data does not start, even if the first up was interrupt
   const start = await cluster.run('cluster', 'start', 'node2');
 
   expect(start.code).toBe(65);
-  expect(start.stderr).toMatch(/^Error: node2 ended with exit code 65 while it was starting\.\n/);
+  expect(start.stderr).toMatch(/^Error: node2 exited with code 65 while it was starting\.\n/);
 });

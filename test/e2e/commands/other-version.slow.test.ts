@@ -25,6 +25,19 @@ it('a node ends with 78 if another version wrote its data, changes nothing, and 
   expect((await cluster.leader()).members.map((member) => member.id)).toContain(id);
 });
 
+it('cluster start and status say that a killed node has healed itself', async () => {
+  await using cluster = await TestCluster.up(3);
+  await cluster.put({ color: 'blue' });
+  await cluster.do('cluster kill node3');
+  expect((await cluster.run('status', '--json')).stdout).toContain('was killed with raft cluster kill');
+  writeFileSync(join((await cluster.node('node3')).dataDir, 'state'), 'damaged');
+
+  const started = await cluster.run('cluster', 'start', 'node3');
+  const status = await cluster.run('status');
+
+  for (const { stdout } of [started, status]) expect(stdout).toMatch(/node3 found damaged data .*before-rejoin-1\./);
+});
+
 it('a damaged node stays a member if the leader would not admit it again', async () => {
   await using cluster = await TestCluster.up(3);
   await cluster.put({ color: 'blue' });

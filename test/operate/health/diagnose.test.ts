@@ -142,7 +142,7 @@ describe('a node that does not answer', () => {
         expect.stringMatching(/^If the lost data still exists: stop node1 and node2/),
         expect.stringMatching(/^Otherwise stop all nodes, including node 4/),
         'raft recover plan',
-        expect.stringMatching(/^If the cluster was set up again on purpose, leave the data of node 4/),
+        expect.stringMatching(/^If the cluster was bootstrapped again on purpose, leave the data of node 4/),
       ],
     });
   });
@@ -224,7 +224,7 @@ describe('a slow node', () => {
     expect(problems(threeNodes({ 2: { stats: { writingForMs: 3_000 } } }))).toMatchObject([
       {
         code: 'slow-disk',
-        message: 'The disk of node2 has not finished a write for 3 s: it is very slow, or hangs.',
+        message: 'fsync on node2 has been running for 3 s: its disk is slow or hung.',
       },
     ]);
   });
@@ -246,7 +246,7 @@ describe('a slow node', () => {
     expect(behind(null)).toMatchObject([
       {
         code: 'node-behind',
-        message: 'node2 is 35 s behind: it lacks 5000 entries.',
+        message: 'node2 is 5000 entries behind (35 s).',
       },
     ]);
     expect(behind(12_300_000)).toMatchObject([

@@ -43,3 +43,14 @@ it('tells when a node stopped to answer, and why as soon as that is known', () =
     '0.5 node3 went down',
   ]);
 });
+
+it('names the command that killed a node, even if it is recorded after the exit', () => {
+  const seen = new ClusterEventHistory();
+  const down = { state: 'stopped', lastContactMs: null, answeredAtMs: START_MS + 500 } as const;
+  const killed = { ...down, stopCause: 'was killed with raft top' };
+  seen.update(at(0, []));
+  seen.update(at(1, [], down));
+  seen.update(at(2, [], killed));
+
+  expect(told(seen.update(at(3, [], killed)))).toEqual(['0.5 node3 was killed with raft top']);
+});

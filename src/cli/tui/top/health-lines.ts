@@ -3,6 +3,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
+import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,
@@ -76,11 +77,12 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
 
 /** Renders the problems with their suggestions. If they exceed a quarter of the screen, renders only the first. */
 export function renderProblemSummary(
-  { problems }: ClusterOverview,
+  overview: ClusterOverview,
   { columns, rows, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
+  const problems = mergeBusyMachines(overview);
   const [first] = problems;
-  const hiddenCount = countHiddenProblems({ problems }, { columns, rows });
+  const hiddenCount = countHiddenProblems(overview, { columns, rows });
   if (first === undefined || hiddenCount === undefined) return renderAllProblems(problems, columns);
   const briefProblem = { ...first, suggestions: first.suggestions.slice(0, 1) };
   // On a short screen, truncate the message instead of wrapping it.
@@ -91,9 +93,10 @@ export function renderProblemSummary(
 
 /** Returns how many problems are hidden if only the first is shown (possibly 0), or undefined if all fit. */
 export function countHiddenProblems(
-  { problems }: Pick<ClusterOverview, 'problems'>,
+  overview: ClusterOverview,
   { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
 ): number | undefined {
+  const problems = mergeBusyMachines(overview);
   return renderAllProblems(problems, columns).length <= rows / 4 ? undefined : problems.length - 1;
 }
 

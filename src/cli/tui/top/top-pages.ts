@@ -1,6 +1,7 @@
 // The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
 
 import { assertNever } from '../../../lib/assert.ts';
+import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { KeyHelp } from '../screen/keys.ts';
@@ -26,7 +27,7 @@ export function buildCurrentPage(state: TopState, overview: ClusterOverview): Pa
     case 'help':
       return buildHelpPage(listHelpEntries(state), TOP_LEGEND, size);
     case 'problems': {
-      const { problems } = overview;
+      const problems = mergeBusyMachines(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
       return { lines, legend: [], keyHints: { scroll: 'j k move', back: 'other keys go back' } };
     }

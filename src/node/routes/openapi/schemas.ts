@@ -184,6 +184,7 @@ const serviceStats = object<ServiceStats>({
 export const nodeReport = object<NodeReport>({
   status: nodeStatus,
   stats: serviceStats,
+  healed: optional(object({ atMs: number, oldDataDir: string })),
   certificate: optional(object({ startsMs: integer, endsMs: integer })),
 });
 

@@ -162,11 +162,12 @@ export function findMissingNodes(observation: Observation, diagnosed: ReadonlySe
       return { code: 'node-behind', nodes: [node], message, suggestions: ['Wait until it follows the leader.'] };
     }
     const subject = node.id === formerLeaderId ? `${node.name}, the previous leader,` : node.name;
+    const causeNote = node.probeFailure?.stopCause === undefined ? '' : ` It ${node.probeFailure.stopCause}.`;
     const leaderNote = mayHaveLeader ? '' : ' There is no leader yet.';
     return {
       code: node.state === 'paused' || node.state === 'silent' ? 'node-paused' : 'node-down',
       nodes: [node],
-      message: `${subject} ${describeProbeFailure([node])}.${leaderNote}`,
+      message: `${subject} ${describeProbeFailure([node])}.${causeNote}${leaderNote}`,
       suggestions: suggestRestarts([node]),
     };
   });

@@ -35,7 +35,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
       localClusterArgs: 'recover plan',
       fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
     },
-    `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
+    `If the cluster was bootstrapped again on purpose, leave the data of ${witnesses} out of the plan.`,
   ];
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }

@@ -64,17 +64,16 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     // `writingForMs` is how long the current disk write has taken so far.
     const isWriteStuck = stats.writingForMs >= STUCK_WRITE_MS;
     const symptom = isWriteStuck
-      ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`
-      : `is slow: a write takes ${slowWrites.tookMs} ms`;
-    const message = mayLackCpu
-      ? `A write of ${nodeLabel} takes ${slowWrites.tookMs} ms: its disk is slow, or it gets too little processor time.`
-      : `The disk of ${nodeLabel} ${symptom}.`;
+      ? `has been running for ${formatDuration(stats.writingForMs)}`
+      : `takes ${slowWrites.tookMs} ms`;
+    const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
+    const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
       `iostat -x 1   # on the machine of ${node.name}`,
       ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine`] : []),
     ];
-    return [{ code: 'slow-disk', nodes: [node], message, suggestions }];
+    return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });
 }
 
@@ -86,7 +85,7 @@ export function findOverload({ leader, nodes }: Observation, diagnosed: Readonly
   if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
+  const message = `The cluster is overloaded: ${proposals} commands wait on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
   const suggestion = 'Send fewer commands at a time, or combine several changes in one.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
@@ -106,7 +105,7 @@ export function findCpuStarvation(
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
     const message = `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
     const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`;
-    return { code: 'starved', nodes: [node], message, suggestions: [suggestion] };
+    return { code: 'starved', nodes: [node], message, suggestions: [suggestion], delayMs: loopDelayMs };
   });
 }
 
@@ -118,7 +117,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
-    const reportBehind = (message: string, suggestion = 'Wait: it catches up by itself.'): readonly Finding[] => [
+    const reportBehind = (message: string, suggestion = 'Wait for it to catch up.'): readonly Finding[] => [
       { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] },
     ];
     if (snapshotBytes !== null)
@@ -131,7 +130,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
-      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(missingEntries, 'entry', 'entries')}.${writesNote}`;
+      const message = `${node.name} is ${pluralize(missingEntries, 'entry', 'entries')} behind (${Math.round(lagMs / 1000)} s).${writesNote}`;
       return reportBehind(message, 'Check again: if the gap has grown, its network or disk is too slow for the load.');
     }
     if (stats.queues.applies < BEHIND_UNAPPLIED_ENTRIES) return [];

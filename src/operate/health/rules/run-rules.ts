@@ -26,11 +26,12 @@ export function runRules<Rule>(
     findings.push(...ruleFindings);
     for (const node of ruleFindings.flatMap(({ nodes }) => nodes)) diagnosed.add(node);
   }
-  return findings.map(({ code, nodes, message, suggestions }) => ({
+  return findings.map(({ code, nodes, message, suggestions, delayMs }) => ({
     code,
     message,
     nodes: nodes.map(({ name }) => name),
     suggestions: suggestions.map((each) => formatSuggestion(each, context)),
+    ...(delayMs === undefined ? {} : { delayMs }),
   }));
 }
 

@@ -99,6 +99,6 @@ it('a write that takes long in a process that is often late may only have waited
     isLocal: true,
   });
   expect(problem?.message).toBe(
-    'A write of node2 takes 2500 ms: its disk is slow, or it gets too little processor time.',
+    'fsync on node2 has been running for 3 s: its disk is slow or hung, or it is short of CPU.',
   );
 });

@@ -1,0 +1,31 @@
+// Records in a node's output which command stopped or killed it. The node itself sees only a signal, or nothing.
+
+import { appendFileSync } from 'node:fs';
+import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import type { ClusterNode } from './cluster-format.ts';
+import { readLastError, readRecentLines } from './output.ts';
+
+type NodeOutput = Pick<ClusterNode, 'name' | 'outputPath'>;
+
+/** Earlier releases recognize a clean shutdown by a last line that ends with `has stopped`. */
+const ENDINGS = { stopped: 'has stopped', killed: 'was killed by SIGKILL' } as const;
+const RECORD_PATTERN = new RegExp(`^\\S+ info (raft [a-z ]+): \\S+ (${ENDINGS.stopped}|${ENDINGS.killed})$`);
+
+/** Call this once the process has exited, so that the record is the last line until the node starts again. */
+export async function recordStop(node: NodeOutput, outcome: keyof typeof ENDINGS, command: string): Promise<void> {
+  // An error during the shutdown matters more than who asked for it.
+  if ((await readLastError(node)) !== undefined) return;
+  const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
+  try {
+    logger.info(`${command}: ${node.name} ${ENDINGS[outcome]}`);
+  } catch {
+    // The node is down as requested, so a full disk must not fail the command.
+  }
+}
+
+/** Returns a phrase such as `was killed with raft cluster kill`, or undefined if no command stopped the last run. */
+export async function readStopCause({ outputPath }: NodeOutput): Promise<string | undefined> {
+  const lines = await readRecentLines(outputPath).catch(() => []);
+  const [, command, ending] = RECORD_PATTERN.exec(lines.at(-1) ?? '') ?? [];
+  return command && `was ${ending === ENDINGS.killed ? 'killed' : 'stopped'} with ${command}`;
+}

@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
+import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { mergeBusyMachines } from '../../../src/operate/health/busy-machines.ts';
+import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
+import { latency, statsWith, threeNodes } from '../../operate/health/reports.ts';
+
+const { latencies, atMs } = statsWith();
+const slowDisk = (ms: number) => ({ stats: { latencies: { ...latencies, disk: latency(ms) } } });
+const STARVED = { stats: { latencies: { ...latencies, loopDelay: latency(20, 60) } } };
+
+function observe(results: readonly ProbeResult[]) {
+  return buildOverview(buildObservation(results, { knownNodes: [] }, atMs), { isLocal: true });
+}
+
+function observeSlowNodesOn(hosts: readonly string[]) {
+  const overview = observe(threeNodes({ 1: slowDisk(50), 2: slowDisk(78), 3: STARVED }));
+  return { ...overview, nodes: overview.nodes.map((node, i) => ({ ...node, url: `http://${hosts[i]}:${7600 + i}` })) };
+}
+
+it('reports a busy machine once, with the longest delay, and leaves the codes for JSON', () => {
+  const overview = observeSlowNodesOn(['127.0.0.1', 'localhost', '[::1]']);
+
+  const sentences = renderClusterStatus(overview)
+    .split('\n')
+    .filter((line) => /fsync|short of CPU/.test(line));
+
+  expect(sentences).toEqual([
+    'node1, node2 and node3 share a busy machine (localhost). fsync on node2 takes 78 ms: its disk is slow.',
+  ]);
+  expect(overview.problems.map(({ code }) => code)).toEqual(['slow-disk', 'slow-disk', 'starved']);
+});
+
+it('keeps the problems of different machines apart', () => {
+  const listNodes = (hosts: readonly string[]) =>
+    mergeBusyMachines(observeSlowNodesOn(hosts)).map(({ nodes }) => nodes.join());
+
+  expect(listNodes(['a', 'b', 'c'])).toEqual(['node1', 'node2', 'node3']);
+  expect(listNodes(['a', 'b', 'a'])).toEqual(['node1,node3', 'node2']);
+});
+
+it('names the command that killed a node', () => {
+  const response = { type: 'stopped', reason: '', stopCause: 'was killed with raft top' } as const;
+  const overview = observe(threeNodes({ 3: null }).map((each, i) => (i === 2 ? { ...each, response } : each)));
+
+  expect(renderClusterStatus(overview)).toContain('is down. It was killed with raft top.');
+  expect(overview.nodes.map(({ reason }) => reason)).toContain('it was killed with raft top');
+});
+
+it('shows that a node has healed itself, which is an event and not a problem', () => {
+  const healed = { atMs: atMs - 5_000, oldDataDir: 'node2/before-rejoin-1' };
+  const overview = observe(
+    threeNodes().map(({ url, response }, i) => ({
+      url,
+      response:
+        i === 1 && response.type === 'report' ? { ...response, report: { ...response.report, healed } } : response,
+    })),
+  );
+
+  expect(overview).toMatchObject({ problems: [], events: [{ type: 'healed', node: 'node2' }] });
+  expect(renderClusterStatus(overview)).toMatch(/^5 s ago, node2 found damaged data .* node2\/before-rejoin-1\.$/m);
+});
