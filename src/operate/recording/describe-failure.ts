@@ -39,7 +39,7 @@ export function describeNodeFailure(
   const subject = joinWithAnd(names.map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
     reason === 'cut-off' ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}` : '';
-  const durationText = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
+  const durationText = toMs === undefined ? '' : ` ${describeDurations(failure.durationsMs)}`;
   const sentence = `${subject} ${names.length > 1 ? phrase.replace(/^was /, 'were ') : phrase}${otherSideText}${durationText}.`;
   if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions)}`;
   const span = { fromMs, toMs: toMs ?? recordingEndMs };
@@ -52,6 +52,15 @@ export function describeNodeFailure(
   return `${sentence} ${isPartitioned ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
 }
 
+/** A period has no length if only one poll saw it, and no report shows when it began. */
+function describeDurations(durationsMs: readonly number[]): string {
+  const [shortestMs, longestMs] = [Math.min(...durationsMs), Math.max(...durationsMs)];
+  const [shortest, longest] = [formatPreciseDuration(shortestMs), formatPreciseDuration(longestMs)];
+  if (longestMs < NOTICEABLE_GAP_MS) return 'at one poll';
+  if (shortestMs < NOTICEABLE_GAP_MS) return `for up to ${longest}`;
+  return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
+}
+
 /** Describes a service gap that no node failure explains. */
 export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInterruptions): string {
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
@@ -59,7 +68,7 @@ export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInte
   if (previousLeader === undefined) return outcomeText;
   if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && toMs - fromMs < NOTICEABLE_GAP_MS)
     return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
-  const lossText = previousLeader.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
+  const lossText = previousLeader.nextPhase === 'no-contact' ? 'lost its quorum' : 'stepped down';
   return `${previousLeader.name} ${lossText}. ${outcomeText}`;
 }
 
@@ -67,13 +76,15 @@ function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruption
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const interruption = refusedSpans.find((each) => overlaps(each, gap));
   if (previousLeader === undefined && nextLeader === undefined)
-    return `Nobody could write for ${formatPreciseDuration(toMs - fromMs)}.`;
+    return `Writes were impossible for ${formatPreciseDuration(toMs - fromMs)}.`;
   if (nextLeader === undefined)
-    return interruption === undefined ? 'No node has led since then.' : 'Since then, nobody could write.';
+    return interruption === undefined
+      ? 'There has been no leader since then.'
+      : 'Writes have been impossible since then.';
   const { name } = nextLeader;
   const verb = previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'led again' : 'took over';
   if (interruption !== undefined)
-    return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
+    return `Writes were impossible for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
 }
 

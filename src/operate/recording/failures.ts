@@ -4,9 +4,9 @@
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
+import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
+import { ELECTION_MS_MAX, type LeadershipPeriod, overlaps } from './interruptions.ts';
 
 export type OutagePhase = Exclude<Phase, 'leader' | 'follower'>;
 
@@ -16,92 +16,63 @@ export interface NodeFailure {
   /** When the last of the nodes recovered. Undefined if one never did. */
   readonly toMs: number | undefined;
   readonly names: readonly string[];
+  /** The length of each node's period in its lane, in the order of `names`. */
+  readonly durationsMs: readonly number[];
   /** `no-contact`: the nodes ran, but did not follow the leader. `cut-off`: their links to all others broke. */
   readonly reason: OutagePhase | 'cut-off';
   /** For a partition, the number of nodes on the other side. */
   readonly otherSideCount: number;
 }
 
-/** Consecutive polls in which some running nodes (`names`) could not reach the largest group of connected nodes. */
+/** Running nodes (`names`) could not reach the largest connected group. It spans from the poll before to the one after. */
 type Partition = TimeSpan & Pick<NodeFailure, 'names' | 'otherSideCount'>;
 
 export function isOutagePhase(phase: Phase): phase is OutagePhase {
   return phase !== 'leader' && phase !== 'follower';
 }
 
-/** Returns all failures in chronological order. Nodes that failed at the same time form one failure. */
+/**
+ * Returns all failures in chronological order. Nodes that failed at the same time form one failure. Each node's part
+ * in a failure is exactly one period of its lane, so the sentences agree with the picture.
+ */
 export function findNodeFailures(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],
 ): readonly NodeFailure[] {
-  const outages = lanes.flatMap((lane) => findOutages(lane, leaderships));
-  const noContactOutages = outages.filter(({ reason }) => reason === 'no-contact');
-  const recordingEndMs = overviews.at(-1)?.atMs ?? 0;
-  const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, otherSideCount }): NodeFailure => {
-    // Include slightly earlier events: nodes notice a partition one by one, and report broken links late.
-    const isAffected = (name: string, atMs: number) =>
-      names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
-    const contactLosses = noContactOutages.filter((loss) => isAffected(loss.names[0] ?? '', loss.fromMs));
-    // A leadership has a `nextPhase` only if it ended during the recording.
-    const lostLeaderships = leaderships.filter(
-      (leadership) => leadership.nextPhase !== undefined && isAffected(leadership.name, leadership.toMs),
-    );
-    const recoveryTimes = contactLosses.map((loss) => loss.toMs ?? recordingEndMs);
-    return {
-      fromMs: Math.min(
-        fromMs,
-        ...contactLosses.map((loss) => loss.fromMs),
-        ...lostLeaderships.map((leadership) => leadership.toMs),
-      ),
-      toMs: toMs === recordingEndMs ? undefined : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
-      names,
-      reason: 'cut-off',
-      otherSideCount,
-    };
-  });
-  const isPartOfPartition = ({ reason, names, fromMs }: NodeFailure) =>
-    reason === 'no-contact' &&
-    partitions.some(
-      (partition) =>
-        partition.names.includes(names[0] ?? '') &&
-        fromMs >= partition.fromMs &&
-        fromMs <= (partition.toMs ?? recordingEndMs),
-    );
-  return [...partitions, ...groupSimultaneous(outages.filter((outage) => !isPartOfPartition(outage)))].toSorted(
-    (a, b) => a.fromMs - b.fromMs,
-  );
+  const partitions = findPartitions(overviews);
+  return groupSimultaneous(lanes.flatMap((lane) => findOutages(lane, leaderships, partitions)));
 }
 
-/** Returns the intervals in which one node was out of service, each as a failure with a single name. */
-function findOutages({ name, periods }: Lane, leaderships: readonly LeadershipPeriod[]): readonly NodeFailure[] {
+/** Returns the periods in which one node was out of service, each as a failure with a single name. */
+function findOutages(
+  { name, periods }: Lane,
+  leaderships: readonly LeadershipPeriod[],
+  partitions: readonly Partition[],
+): readonly NodeFailure[] {
   const otherLeaderships = leaderships.filter((leadership) => leadership.name !== name);
-  // A streak is a run of consecutive outage periods. `no-contact` periods form streaks of their own.
-  const streaks: (PhasePeriod & { readonly phase: OutagePhase })[][] = [];
-  for (const [i, period] of periods.entries()) {
-    const { phase } = period;
-    if (!isOutagePhase(phase)) continue;
-    const [streak, previousPhase] = [streaks.at(-1), periods[i - 1]?.phase];
-    const continuesStreak =
-      previousPhase !== undefined &&
-      isOutagePhase(previousPhase) &&
-      (previousPhase === 'no-contact') === (phase === 'no-contact');
-    if (continuesStreak && streak !== undefined) streak.push({ ...period, phase });
-    else streaks.push([{ ...period, phase }]);
-  }
-  return streaks.flatMap((streak) => {
-    const [first, last] = [streak[0], streak.at(-1)];
-    if (first === undefined || last === undefined) return [];
-    const reason = streak.find(({ phase }) => phase === 'down' || phase === 'paused')?.phase ?? first.phase;
-    const span = { fromMs: first.fromMs, toMs: last.toMs };
-    const isBrief = span.toMs - span.fromMs < CONTACT_LOSS_MS_MIN;
+  return periods.flatMap((period, i): readonly NodeFailure[] => {
+    const { phase, fromMs, toMs } = period;
+    if (!isOutagePhase(phase)) return [];
+    const isOngoing = i === periods.length - 1;
+    const outage = { fromMs, toMs: isOngoing ? undefined : toMs, names: [name], durationsMs: [toMs - fromMs] };
+    const isBrief = toMs - fromMs < CONTACT_LOSS_MS_MIN;
+    // A short start is the end of a restart, not a failure of its own.
+    if (phase === 'starting' && isBrief && periods[i - 1]?.phase === 'down' && !isOngoing) return [];
+    if (phase !== 'no-contact') return [{ ...outage, reason: phase, otherSideCount: 0 }];
+    const partition = partitions.find((each) => each.names.includes(name) && explainsContactLoss(each, period));
+    if (partition !== undefined) return [{ ...outage, reason: 'cut-off', otherSideCount: partition.otherSideCount }];
     // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
-    if (reason === 'no-contact' && (isBrief || !hadLeaderDuring(otherLeaderships, span))) return [];
-    const lastsUntilEnd = last.toMs === periods.at(-1)?.toMs;
-    return [
-      { fromMs: first.fromMs, toMs: lastsUntilEnd ? undefined : last.toMs, names: [name], reason, otherSideCount: 0 },
-    ];
+    return isBrief || !hadLeaderDuring(otherLeaderships, period)
+      ? []
+      : [{ ...outage, reason: phase, otherSideCount: 0 }];
   });
+}
+
+/** Nodes report broken links late, and need an election after a partition. A longer loss has another cause too. */
+function explainsContactLoss(partition: Partition, loss: TimeSpan): boolean {
+  const excessMs = Math.max(partition.fromMs - loss.fromMs, loss.toMs - partition.toMs);
+  return overlaps(partition, loss) && excessMs <= ELECTION_MS_MAX;
 }
 
 /** Shorter losses of contact are ignored: after an election, contact seems to have been lost since the last poll. */
@@ -137,6 +108,7 @@ function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailur
     const groupPosition = groups.findIndex(
       (each) =>
         each.reason === reason &&
+        each.otherSideCount === outage.otherSideCount &&
         fromMs - each.fromMs < FAILURE_WINDOW_MS &&
         !each.names.includes(names[0] ?? '') &&
         (toMs === undefined || each.toMs === undefined
@@ -149,6 +121,7 @@ function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailur
       groups[groupPosition] = {
         ...group,
         names: [...group.names, ...names],
+        durationsMs: [...group.durationsMs, ...outage.durationsMs],
         toMs: toMs === undefined ? undefined : Math.max(toMs, group.toMs ?? toMs),
       };
   }
@@ -158,15 +131,14 @@ function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailur
 function findPartitions(overviews: readonly ClusterOverview[]): readonly Partition[] {
   const partitions: Partition[] = [];
   let previousKey = '';
-  for (const overview of overviews) {
+  for (const [i, overview] of overviews.entries()) {
     const [largest = [], ...rest] = findConnectedGroups(overview);
     const names = rest.flat().toSorted();
     const key = names.join();
     const last = partitions.at(-1);
-    if (key !== '' && key === previousKey && last !== undefined)
-      partitions[partitions.length - 1] = { ...last, toMs: overview.atMs };
-    else if (key !== '')
-      partitions.push({ fromMs: overview.atMs, toMs: overview.atMs, names, otherSideCount: largest.length });
+    const [fromMs, toMs] = [(overviews[i - 1] ?? overview).atMs, (overviews[i + 1] ?? overview).atMs];
+    if (key !== '' && key === previousKey && last !== undefined) partitions[partitions.length - 1] = { ...last, toMs };
+    else if (key !== '') partitions.push({ fromMs, toMs, names, otherSideCount: largest.length });
     previousKey = key;
   }
   return partitions;

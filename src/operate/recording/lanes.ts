@@ -3,6 +3,7 @@ import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
+import { isOutagePhase } from './failures.ts';
 
 /**
  * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
@@ -20,22 +21,26 @@ export function buildRecordedTimeline(
     const periods = lane.periods
       .filter(endsAfterStart)
       .map((period) => ({ ...period, fromMs: Math.max(recordingStartMs, period.fromMs) }));
-    return { ...lane, periods: refineOutageStarts(absorbBriefSilences(periods), lane, overviews) };
+    return { ...lane, periods: refineOutageStarts(joinPeriods(periods), lane, overviews) };
   });
   return { lanes, steps: timeline.steps.filter(endsAfterStart) };
 }
 
-/** Merges a brief unresponsive (`silent`) period into the down or paused period that follows it. */
-function absorbBriefSilences(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
-  return periods.flatMap((period, i) => {
-    const [previous, next] = [periods[i - 1], periods[i + 1]];
-    const isBriefSilence = ({ fromMs, toMs, phase }: PhasePeriod) =>
-      phase === 'silent' && toMs - fromMs < SILENCE_BEFORE_DOWN_MS;
-    if (next !== undefined && isBriefSilence(period) && isDownOrPaused(next.phase)) return [];
-    return previous !== undefined && isBriefSilence(previous) && isDownOrPaused(period.phase)
-      ? [{ ...period, fromMs: previous.fromMs }]
-      : [period];
-  });
+/**
+ * Joins adjacent periods that are one outage: those that a gap between polls has split, and a brief unresponsive
+ * (`silent`) period with the down or paused period that follows it.
+ */
+function joinPeriods(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
+  const joined: PhasePeriod[] = [];
+  for (const period of periods) {
+    const last = joined.at(-1);
+    const isBriefSilence = last?.phase === 'silent' && last.toMs - last.fromMs < SILENCE_BEFORE_DOWN_MS;
+    const isSameOutage =
+      last?.phase === period.phase ? isOutagePhase(period.phase) : isBriefSilence && isDownOrPaused(period.phase);
+    if (last?.toMs === period.fromMs && isSameOutage) joined[joined.length - 1] = { ...period, fromMs: last.fromMs };
+    else joined.push(period);
+  }
+  return joined;
 }
 
 function isDownOrPaused(phase: Phase): boolean {

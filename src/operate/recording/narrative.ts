@@ -5,6 +5,7 @@
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { mergeBusyMachines } from '../health/busy-machines.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
@@ -111,7 +112,7 @@ function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): 
 
 function describeStart(first: ClusterOverview): NarrativeEvent {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
-  const leaderSentence = leader === undefined ? 'No node leads.' : `${getNodeLabel(leader)} leads.`;
+  const leaderSentence = leader === undefined ? 'There is no leader.' : `${getNodeLabel(leader)} leads.`;
   const opening = `The recording of ${pluralize(first.nodes.length, 'node')} begins.`;
   return { atMs: first.atMs, text: [opening, leaderSentence, ...describeOutages(first)].join(' ') };
 }
@@ -168,7 +169,8 @@ function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly S
       if (atMs <= (first?.atMs ?? 0)) continue;
       if (type === 'configuration') eventsByKey.set(message, { atMs, text: `The ${message}.` });
       if (type === 'fault') eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
-      if (type === 'other') eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
+      if (type === 'other' || type === 'healed')
+        eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
     }
   return [...eventsByKey.values()];
 }
@@ -191,8 +193,9 @@ const PROBLEM_DURATION_MS_MIN = 3_000;
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
   const eventsByKey = new Map<string, SortableEvent & { readonly lastSeenAtMs: number }>();
-  for (const { atMs, problems } of overviews)
-    for (const { code, nodes, message } of problems) {
+  for (const overview of overviews)
+    for (const { code, nodes, message } of mergeBusyMachines(overview)) {
+      const { atMs } = overview;
       const key = `${code} ${nodes.join()}`;
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))
         eventsByKey.set(key, { atMs, text: message, ...eventsByKey.get(key), lastSeenAtMs: atMs });
@@ -207,7 +210,7 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0)];
   if (unknownSpans.length > 0)
     sentences.push(`For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, this is unknown.`);
-  if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, nobody could write.');
+  if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were impossible.');
   sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
   return sentences.join(' ');
 }
@@ -216,11 +219,11 @@ function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boole
   if (durationsMs.length === 0)
     return hasUnknownSpans ? 'As far as is known, writes were always possible.' : 'Writes were always possible.';
   const longestNote = ` in total, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
-  return `Nobody could write for ${formatPreciseDuration(sum(durationsMs))}${durationsMs.length > 1 ? longestNote : ''}.`;
+  return `Writes were impossible for ${formatPreciseDuration(sum(durationsMs))}${durationsMs.length > 1 ? longestNote : ''}.`;
 }
 
 function describeLeaderChanges(leadershipCount: number): string {
-  if (leadershipCount === 0) return 'No node led';
+  if (leadershipCount === 0) return 'There was no leader';
   if (leadershipCount === 1) return 'The leader did not change';
   return `The leader changed ${leadershipCount === 2 ? 'once' : pluralize(leadershipCount - 1, 'time')}`;
 }

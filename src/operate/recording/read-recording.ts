@@ -47,7 +47,7 @@ export async function readRecording(path: string): Promise<Recording> {
   }
   if (header === undefined && overviews.length === 0) throw createNotRecordingError(path);
   if (overviews.length === 0 && damagedLineNumber !== undefined)
-    throw new RaftError('damaged', `Line ${damagedLineNumber} of ${path} is damaged, and the others build on it.`);
+    throw new RaftError('damaged', `Line ${damagedLineNumber} of ${path} is damaged, and later lines depend on it.`);
   if (overviews.length === 0)
     throw new RaftError('damaged', `${path} is empty: its recording ended before the nodes had answered.`);
   return {

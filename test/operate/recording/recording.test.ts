@@ -1,11 +1,13 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
 import { buildRecordedTimeline } from '../../../src/operate/recording/lanes.ts';
 import { buildHeadline, buildNarrative } from '../../../src/operate/recording/narrative.ts';
+import { buildPageData } from '../../../src/operate/recording/page/page-data.ts';
 import { readRecording } from '../../../src/operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../../src/operate/recording/write-recording.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -119,7 +121,7 @@ describe('the story of a recording', () => {
 
     expect(story).toEqual([
       'The recording of 3 nodes begins. node1 leads.',
-      'node2 and node3 were down for 1.0 s. Nobody could write for 1.0 s.',
+      'node2 and node3 were down for 1.0 s. Writes were impossible for 1.0 s.',
       'The recording ends. All 3 nodes run and have the latest data. Writes are accepted.',
     ]);
   });
@@ -155,8 +157,43 @@ describe('the story of a recording', () => {
     const story = storyFor([second(0), second(1), ...[2, 3, 4, 5].map((at) => withoutNode1(at)), withoutNode1(6, [])]);
 
     expect(story[1]).toBe(
-      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Nobody could write for 0.5 s, until node2 took over.',
+      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Writes were impossible for 0.5 s, until node2 took over.',
     );
+  });
+
+  it('agrees with the lanes, however irregular the polls are', () => {
+    const phaseByPhrase = { down: 'down', paused: 'paused', answer: 'silent', 'other 2 nodes': 'no-contact' };
+    const cutLinks = ['1', '2'].flatMap((id) => [
+      { from: '3', to: id },
+      { from: id, to: '3' },
+    ]);
+    const states = ['running', 'running', 'stopped', 'paused', 'silent', 'cut'] as const;
+    let checkedCount = 0;
+    for (let seed = 0; seed < 25; seed++) {
+      const prng = createPrng(String(seed));
+      let at = 0;
+      const overviews = Array.from({ length: 12 }, (): ClusterOverview => {
+        at += [0.3, 1, 1, 4, 44][nextInteger(prng, 0, 4)] ?? 1;
+        const state = states[nextInteger(prng, 0, states.length - 1)] ?? 'running';
+        const change = state === 'cut' ? ({ role: 'candidate' } as const) : { state };
+        const overview = second(at);
+        const nodes = overview.nodes.map((node) => (node.id === '3' ? { ...node, ...change } : node));
+        return { ...overview, nodes, cutLinks: state === 'cut' ? cutLinks : [] };
+      });
+
+      const { moments, lanes } = buildPageData(HEADER, overviews);
+
+      for (const { atMs, text } of moments) {
+        expect(text).not.toContain(' 0.0 s');
+        const [, phrase, seconds] = /^node3 .*?(down|paused|answer|other 2 nodes) for ([\d.]+) s\./.exec(text) ?? [];
+        if (phrase === undefined) continue;
+        const phase = phaseByPhrase[phrase as keyof typeof phaseByPhrase];
+        const [, toMs = Number.NaN] = lanes[2]?.periods.findLast((each) => each[0] === atMs && each[2] === phase) ?? [];
+        expect(Math.abs(toMs - atMs - 1_000 * Number(seconds)), `seed ${seed}: ${text}`).toBeLessThanOrEqual(500);
+        checkedCount++;
+      }
+    }
+    expect(checkedCount).toBeGreaterThan(40);
   });
 
   it('begins with whether people could write', () => {
@@ -172,7 +209,7 @@ describe('the story of a recording', () => {
     ].map(headlineFor);
 
     expect(idle).toBe('Writes were always possible. The leader did not change in 9 s.');
-    expect(refused).toBe('Nobody could write for 10 s. The leader did not change in 11 s.');
+    expect(refused).toBe('Writes were impossible for 10 s. The leader did not change in 11 s.');
     expect(unknown).toMatch(/^As far as is known, writes were always possible\. For 9\.0 s, this is unknown\./);
   });
 });

@@ -1,4 +1,5 @@
 import { SECOND_MS } from '../../../lib/time.ts';
+import { mergeBusyMachines } from '../../health/busy-machines.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../monitor/timeline/phase.ts';
@@ -107,8 +108,10 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
 
 const PROBLEMS_SHOWN_MAX = 3;
 
-function summarizeProblems({ problems }: ClusterOverview): string {
-  const messages = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ message }) => message);
+function summarizeProblems(overview: ClusterOverview): string {
+  const messages = mergeBusyMachines(overview)
+    .slice(0, PROBLEMS_SHOWN_MAX)
+    .map(({ message }) => message);
   return messages.join(' ');
 }
 

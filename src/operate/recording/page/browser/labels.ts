@@ -20,8 +20,8 @@ export const PHASE_LABELS: Readonly<Record<Phase, PhaseLabel>> = {
   starting: { name: 'starting', symbol: '…' },
 };
 
-export const WRITES_REFUSED_LABEL = 'nobody could write';
-export const WRITES_UNKNOWN_LABEL = 'unknown whether anybody could write';
+export const WRITES_REFUSED_LABEL = 'writes impossible';
+export const WRITES_UNKNOWN_LABEL = 'unknown whether writes were possible';
 
 /** Formats the time of day at `offsetMs` after the start of the recording, in the recording's time zone. */
 export function formatPageTime({ fromMs, header }: PageData, offsetMs: number, fractionDigits = 0): string {

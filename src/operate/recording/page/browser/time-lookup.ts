@@ -13,8 +13,8 @@ export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (
 export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetMs: number): string {
   const containsTime = ([fromMs, toMs]: PageData['refused'][number]) =>
     fromMs <= offsetMs && (offsetMs < toMs || toMs === spanMs);
-  if (refused.some(containsTime)) return 'Nobody can write.';
-  return unknown.some(containsTime) ? 'It is unknown whether anybody can write.' : 'Writes are accepted.';
+  if (refused.some(containsTime)) return 'Writes are not possible.';
+  return unknown.some(containsTime) ? 'It is unknown whether writes are possible.' : 'Writes are accepted.';
 }
 
 /** Returns the position of the frame to show at `offsetMs`: the first one at or after that time. */
