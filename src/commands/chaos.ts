@@ -37,7 +37,7 @@ acknowledged write is lost, that the history of the clients is linearizable, and
 The exit code is 4 if a check fails,
 and 5 if the cluster does not recover. The keys of the clients begin with chaos/, and are deleted if all checks pass.
 A defined machine gets random commands, which stay in its state, and is compared with a replay of the log.
-Ctrl-C ends the faults early.`;
+Ctrl-C stops the faults early.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

@@ -14,6 +14,7 @@ import {
   waitForProcessState,
 } from '../../operate/local/node-process.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
+import { recordStop } from '../../operate/local/stop-record.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
@@ -22,9 +23,12 @@ import { renderCommandCounts } from './simulation-report.ts';
 const SHOWN_OPERATIONS_MAX = 20;
 const SHOWN_LOST_WRITES_MAX = 5;
 
+/** A fault lasts up to 3 s. This leaves time for the restart and the election that follow it. */
+const LONG_WRITE_GAP_MS = 10_000;
+
 const MACHINE_CHECK_LINES = [
   'Checked by a replay of the log: each acknowledged command is applied once, at its index, in the order of the calls,',
-  'and with the response that its client got. Every node ends in the state of the replay, and none reports a difference.',
+  'and with the response that its client got. Every node reaches the state of the replay, and none reports a difference.',
 ];
 
 export function renderChaosSummary(report: ChaosReport): string {
@@ -32,7 +36,7 @@ export function renderChaosSummary(report: ChaosReport): string {
   const { acknowledged, unanswered, lost } = writes;
   return [
     '',
-    ...(violation === null ? [] : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
+    ...(violation === null ? [] : renderOperations(violation.operations)),
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
@@ -52,21 +56,39 @@ export function renderChaosSummary(report: ChaosReport): string {
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
     ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
+    '',
+    ...(longestGap.ms < LONG_WRITE_GAP_MS ? [] : [describeLongGap(longestGap.ms)]),
+    describeVerdict(report),
   ].join('\n');
 }
 
+function describeLongGap(gapMs: number): string {
+  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than one fault explains. Check for a busy machine: raft status`;
+}
+
+function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {
+  if (violation !== null) return `FAILED: ${violation.detail}`;
+  if (faults === 0) return 'INCONCLUSIVE: No fault was injected. Use a longer --duration.';
+  if (writes.acknowledged === 0) return 'INCONCLUSIVE: No write was acknowledged, so there was nothing to check.';
+  if (linearizable === null) return 'INCONCLUSIVE: No acknowledged write was lost, but linearizability is undecided.';
+  return 'PASSED: No acknowledged write was lost, the history is linearizable, and the cluster recovered.';
+}
+
 function describeLostWrites(lost: readonly string[] | null): string {
-  if (lost === null) return 'and it is not known whether any is lost';
+  if (lost === null) return 'unknown whether any was lost';
   if (lost.length === 0) return 'none lost';
   return `${lost.length} lost (${lost.slice(0, SHOWN_LOST_WRITES_MAX).join(', ')}${lost.length > SHOWN_LOST_WRITES_MAX ? ', …' : ''})`;
 }
 
 function renderOperations(operations: readonly Operation[]): readonly string[] {
+  if (operations.length === 0) return [];
   const shown = operations.slice(-SHOWN_OPERATIONS_MAX);
   const omittedCount = operations.length - shown.length;
   return [
+    'The requests that violate linearizability:',
     ...(omittedCount === 0 ? [] : [`  … ${pluralize(omittedCount, 'request')} before these`]),
     ...shown.map((operation) => `  ${formatOperation(operation)}`),
+    '',
   ];
 }
 
@@ -106,7 +128,10 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
     }
   };
   return {
-    kill: (nodes) => signalAndWait(nodes, 'SIGKILL'),
+    async kill(nodes) {
+      await signalAndWait(nodes, 'SIGKILL');
+      for (const node of nodes) await recordStop(node, 'killed', 'raft chaos');
+    },
     pause: (nodes) => signalAndWait(nodes, 'SIGSTOP'),
     resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT'),
     async start(nodes) {

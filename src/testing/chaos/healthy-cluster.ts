@@ -32,7 +32,7 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
   const memberCluster = { ...cluster, nodes };
   if (await waitForUnanimousLeader(memberCluster, TIMEOUT_MS)) return memberCluster;
-  throw new RaftError('configuration', 'Chaos begins with a healthy cluster, and this one has a problem.', {
+  throw new RaftError('configuration', 'Chaos needs a healthy cluster, and this one has a problem.', {
     suggestions: [
       'raft status   # shows it',
       'Start all nodes: raft cluster start',

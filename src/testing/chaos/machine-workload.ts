@@ -90,8 +90,8 @@ export class MachineWorkload {
     let { problem } = verdict;
     for (const { name, url } of nodes) {
       const result = await probe.fetchReport(url, { timeoutMs: READ_TIMEOUT_MS });
-      if (result.type !== 'report') throw new RaftError('unreachable', `${name} gives no report: ${result.reason}.`);
-      if (result.report.stats.differences.length > 0) problem ??= `${name} reports that a peer has another state.`;
+      if (result.type !== 'report') throw new RaftError('unreachable', `${name} does not respond: ${result.reason}.`);
+      if (result.report.stats.differences.length > 0) problem ??= `${name} reports that a peer has a different state.`;
     }
     return { ...verdict, problem };
   }

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { renderChaosSummary } from '../../../src/cli/trials/chaos-report.ts';
+import type { ChaosReport } from '../../../src/testing/chaos/chaos.ts';
+
+const PASSED: ChaosReport = {
+  faults: 3,
+  answered: 100,
+  writes: { acknowledged: 60, unanswered: 0, lost: [] },
+  linearizable: true,
+  longestGap: { ms: 3_000, after: 'node1 is killed' },
+  locks: { taken: 0, abandoned: 0, transactions: 0, fenced: 0 },
+  violation: null,
+  keptKeys: null,
+};
+
+const render = (change: Partial<ChaosReport>) => renderChaosSummary({ ...PASSED, ...change }).split('\n');
+
+it.each<[string, Partial<ChaosReport>]>([
+  ['PASSED: No acknowledged write was lost', {}],
+  ['FAILED: Writes are missing.', { violation: { kind: 'safety', detail: 'Writes are missing.', operations: [] } }],
+  ['INCONCLUSIVE: No fault', { faults: 0 }],
+  ['INCONCLUSIVE: No write', { writes: { acknowledged: 0, unanswered: 9, lost: [] } }],
+  ['linearizability is undecided', { linearizable: null }],
+])('ends with the verdict "%s"', (verdict, change) => {
+  expect(render(change).at(-1)).toContain(verdict);
+});
+
+it('warns only if writes were impossible for long', () => {
+  expect(render({}).join()).not.toContain('WARNING');
+  expect(render({ longestGap: { ms: 24_000, after: 'x' } }).at(-2)).toMatch(
+    /^WARNING: Writes were impossible for 24\.0 s/,
+  );
+});
