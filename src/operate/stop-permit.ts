@@ -148,7 +148,7 @@ async function checkAndReserve(
     });
   throw createStopDeniedError(
     name,
-    findStopBlocker(observation, id, unavailableNodes) ?? 'The members are changing.',
+    findStopBlocker(observation, id, unavailableNodes) ?? 'A membership change is in progress.',
     listOtherNames(unavailableNodes.reserved),
   );
 }

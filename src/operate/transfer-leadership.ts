@@ -40,7 +40,7 @@ function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string)
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
-    throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
+    throw new RaftError('usage', `${name} cannot lead: it is not a voter.`, {
       suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],
     });
   }

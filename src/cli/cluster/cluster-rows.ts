@@ -36,6 +36,6 @@ export function renderNetworkFaults(
     const unreachable = nodes.filter((to) => blockedLinks.some((link) => link.from === url && link.to === to.url));
     return unreachable.length === 0 ? [] : [`${name} does not reach ${unreachable.map((to) => to.name).join(', ')}.`];
   });
-  if (delayMs > 0) lines.push(`The network between the nodes takes ${delayMs} ms longer.`);
+  if (delayMs > 0) lines.push(`Latency added between the nodes: ${delayMs} ms.`);
   return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];
 }

@@ -20,7 +20,7 @@ export const etcdFlags = {
   server: {
     ...serverFlags.server,
     aliases: ['endpoints'],
-    description: `${serverFlags.server.description} Also those of etcd: by default $ETCDCTL_ENDPOINTS.`,
+    description: `${serverFlags.server.description} For etcd, the default is $ETCDCTL_ENDPOINTS.`,
   },
   cacert: createPemFlag('Certificate authority of an etcd cluster. Default: $ETCDCTL_CACERT.'),
   cert: createPemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),

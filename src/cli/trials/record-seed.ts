@@ -40,7 +40,7 @@ function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   if (status === undefined || server === undefined) {
     const isStarting = server !== undefined && failure === undefined;
     if (isStarting) return { url, response: { type: 'starting', reason: 'it is reading its log' } };
-    return { url, response: { type: 'stopped', reason: failure?.message ?? 'its process has ended' } };
+    return { url, response: { type: 'stopped', reason: failure?.message ?? 'its process has exited' } };
   }
   const stats = server.stats();
   // Simulated node clocks jump, so convert event times to the simulator's clock.

@@ -123,7 +123,7 @@ async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedRep
   }
   if (nextSeed > to) return;
   const { exitCode, signal } = await child;
-  throw new RaftError('unexpected', `The process for seed ${nextSeed} ended early (${signal ?? exitCode}).`, {
+  throw new RaftError('unexpected', `The process for seed ${nextSeed} exited early (${signal ?? exitCode}).`, {
     suggestions: [formatSimulateCommand(nextSeed, request)],
   });
 }

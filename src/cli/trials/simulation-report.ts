@@ -97,7 +97,7 @@ export class SeedProgress {
     const { from, to } = this.#request;
     let nextSeed = from;
     while (this.#completedSeeds.has(nextSeed)) nextSeed++;
-    return `${this.#countText} done. To go on: ${formatSimulateCommand(`${nextSeed}..${to}`, this.#request)}`;
+    return `${this.#countText} done. To continue: ${formatSimulateCommand(`${nextSeed}..${to}`, this.#request)}`;
   }
 
   get #totalSeeds(): number {

@@ -79,7 +79,7 @@ export function isClusterBehind({ leader }: ClusterView, { index, term }: Cluste
 export function createDivergedHistoryError(reason: string): RaftError {
   return new RaftError(
     'configuration',
-    `The cluster does not continue this backup: ${reason}. It was rolled back or set up again.`,
+    `The cluster does not continue this backup: ${reason}. It was rolled back or bootstrapped again.`,
     { suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'] },
   );
 }

@@ -96,7 +96,7 @@ export class BackupReplay {
     if (replayedHash !== stateHash)
       throw createDamagedFileError(
         file,
-        `leads to another state than a node had after entry ${file.last}${this.#mismatchHint}`,
+        `replays to a different state than a node had after entry ${file.last}${this.#mismatchHint}`,
       );
     this.#isHashVerified = true;
     return true;

@@ -40,7 +40,7 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
   const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, timeoutMs);
   const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
   if (snapshot !== undefined) return snapshot;
-  throw new RaftError('unreachable', 'The state of the cluster arrived damaged. Nothing was changed.', {
+  throw new RaftError('unreachable', 'The state of the cluster was corrupted in transit. Nothing was changed.', {
     suggestions: ['Try again.'],
   });
 }

@@ -138,7 +138,7 @@ class BackupVerifier {
       if (snapshotState.computeFullHash() !== replayedHash) {
         // Either the snapshot or the replay is wrong. Keep the replay only if a node's hash has confirmed it.
         if (!replayedState.isHashVerified) this.#replay = undefined;
-        throw createDamagedFileError(file, 'has another state than the entries before it lead to');
+        throw createDamagedFileError(file, 'differs from a replay of the entries before it');
       }
       this.#matchedHashCount++;
     }

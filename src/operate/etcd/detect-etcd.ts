@@ -76,7 +76,7 @@ export async function detectEtcd(
   throw new RaftError(
     'not-permitted',
     `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
-    { suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'] },
+    { suggestions: ['For etcd: --cacert FILE --cert FILE --key FILE. For a node of this program: --tls FILE'] },
   );
 }
 
@@ -166,5 +166,5 @@ async function probeHashicorpServer(
 function describeReportedLeader(leader: unknown): string {
   if (leader === '') return 'knows no leader';
   const isAddress = typeof leader === 'string' && /^[!-~]+$/.test(leader);
-  return isAddress ? `names ${leader} as its last known leader` : 'does not tell who leads';
+  return isAddress ? `names ${leader} as its last known leader` : 'does not report a leader';
 }

@@ -38,7 +38,7 @@ const ELECTION_WAIT_MS = 2_500;
 const ELECTION_POLL_MS = 500;
 
 /** The reason shown if a member withholds its status and no login has succeeded: a login needs a leader. */
-const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
+const LOGIN_NEEDS_LEADER_REASON = 'it cannot authenticate users without a leader';
 
 export interface EtcdTarget {
   readonly urls: readonly string[];
@@ -240,9 +240,9 @@ export class EtcdWatcher {
         getInstallationAdvice(installation),
       ) ??
       (certificateProblem === undefined
-        ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
+        ? 'Use the same flags as for etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');
-    throw new RaftError('not-permitted', `The state of this etcd is not known. ${rejectedPoll.url}: ${fullReason}.`, {
+    throw new RaftError('not-permitted', `The state of this etcd is unknown. ${rejectedPoll.url}: ${fullReason}.`, {
       suggestions: [advice],
     });
   }

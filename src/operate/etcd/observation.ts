@@ -360,11 +360,11 @@ function classifyMissingMember(
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (otherMemberResult !== undefined)
     return { type: 'stranger', reason: `another member answers at its address ${stripScheme(url)}` };
-  return { type: 'unresolved', reason: 'it announces no address for clients' };
+  return { type: 'unresolved', reason: 'it advertises no client URL' };
 }
 
 function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPollResult): EtcdMember {
-  const reason = refusal ?? 'it does not tell its state';
+  const reason = refusal ?? 'it does not report its state';
   const probeFailure = failure ?? { type: 'forbidden', reason };
   return {
     id: null,

@@ -83,11 +83,11 @@ export function needsLogin({ refusal, readings }: MemberPollResult, token: strin
 
 export const CERTIFICATE_REJECTED_REASON = 'it does not accept this certificate';
 
-const INVALID_TOKEN_REASON = 'the login has ended';
-export const LOGIN_REQUIRED_REASON = 'it tells its status only after a login (--user NAME)';
+const INVALID_TOKEN_REASON = 'the login has expired';
+export const LOGIN_REQUIRED_REASON = 'it reports its status only after a login (--user NAME)';
 
 /** Since 3.5.32 and 3.6.12, etcd tells its status to any user. */
-export const ROOT_ONLY_REASON = 'it tells its status only to root (--user root)';
+export const ROOT_ONLY_REASON = 'it reports its status only to root (--user root)';
 
 function parseBodyIfOk<T>(exchange: ExchangeResult, parse: (body: Uint8Array) => T): T | undefined {
   return exchange.type === 'answered' && exchange.status === 200 ? parse(exchange.body) : undefined;
@@ -128,7 +128,7 @@ function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): Mem
 function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
   const { cause, code = '', sent } = exchange;
   if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
-    return { type: 'forbidden', reason: 'it asks for the certificate of a client (--cert, --key)' };
+    return { type: 'forbidden', reason: 'it requires a client certificate (--cert, --key)' };
   if (/BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_(UNKNOWN|EXPIRED|REVOKED)/.test(code))
     return { type: 'forbidden', reason: CERTIFICATE_REJECTED_REASON };
   if (code === HTTP2_ONLY_CODE) {
@@ -152,7 +152,7 @@ function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answer
   if (/invalid auth token/.test(text)) return INVALID_TOKEN_REASON;
   if (/user name|user not found/.test(text)) return LOGIN_REQUIRED_REASON;
   if (/permission denied/.test(text)) return ROOT_ONLY_REASON;
-  if (/CommonName/.test(text)) return 'it does not tell its status to a certificate with a common name';
+  if (/CommonName/.test(text)) return 'it does not report its status to a certificate with a common name';
   if (/bad certificate|tls:/.test(text)) return 'its own certificate does not allow it to forward requests';
   return `its answer is ${exchange.status} at ${stripScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
 }

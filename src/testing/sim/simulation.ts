@@ -368,7 +368,7 @@ class Simulation implements LivenessContext {
     if (!hasAcceptedWrite()) this.operator.upgradeTooOldNodes(majority);
     // By bad luck, the clients may have spent all this time waiting for faulty nodes, so steer them to the majority.
     this.cluster.avoidedNodes = this.cluster.nodes.filter((node) => !majority.includes(node));
-    await this.#requireProgress('progress', 'a majority takes a write', hasAcceptedWrite, majority);
+    await this.#requireProgress('progress', 'a majority accepts a write', hasAcceptedWrite, majority);
     this.cluster.avoidedNodes = [];
   }
 
@@ -387,7 +387,7 @@ class Simulation implements LivenessContext {
       // This seed limits the entries per AppendEntries, so clients can outpace a lagging follower. Stop the clients.
       if (this.#checks.lastApplied > lastApplied) this.cluster.avoidedNodes = this.cluster.nodes;
     }
-    await this.#requireProgress('recovery', 'the cluster is whole again', isRecovered);
+    await this.#requireProgress('recovery', 'the cluster has recovered', isRecovered);
     this.cluster.avoidedNodes = [];
     if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
       await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.advanceUpgrade());

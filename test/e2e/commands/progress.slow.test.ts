@@ -84,7 +84,7 @@ it('raft simulate shows how many seeds are done, and how to go on after Ctrl-C',
 
   const text = await shown.shows(/ended with 130/);
   expect(text).toMatch(
-    /^Interrupted: (\d+) of 500 seeds done\. To go on: raft simulate --seeds \d+\.\.500 --nodes 3 --duration 5 --faults 1,2$/m,
+    /^Interrupted: (\d+) of 500 seeds done\. To continue: raft simulate --seeds \d+\.\.500 --nodes 3 --duration 5 --faults 1,2$/m,
   );
 });
 

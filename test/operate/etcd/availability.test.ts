@@ -118,7 +118,7 @@ describe('what can fail', () => {
     const answers = [runs('m1', 'm1', all, { hears: ['m2'] }), runs('m2', 'm1', all, follower)];
     expect(tolerated(...answers, fails('m3', 'unreachable'))).toEqual([
       0,
-      'm3 does not answer: it is tested, and the other members get nothing from it.',
+      'm3 does not answer: it is tested, and the other members receive no messages from it.',
     ]);
   });
 
@@ -127,7 +127,7 @@ describe('what can fail', () => {
     const answers = [runs('m1', 'm1', all, leader), runs('m2', 'm1', all, apart)];
     expect(tolerated(...answers, runs('m3', 'm1', all, apart))).toEqual([
       0,
-      'm2 and m3 get nothing from each other. If the leader fails, there may be no new one.',
+      'm2 and m3 receive no messages from each other. If the leader fails, there may be no new one.',
     ]);
   });
 
@@ -234,7 +234,7 @@ describe('members without a leader', () => {
   it('are cut off if nothing arrives, although they say that they are connected', () => {
     expect(tolerated(...cut)).toEqual([
       0,
-      'Writes are not possible: m1, m2 and m3 run, but get nothing from each other.',
+      'Writes are not possible: m1, m2 and m3 run, but receive no messages from each other.',
     ]);
   });
 
@@ -303,7 +303,7 @@ describe('a follower that misses another one', () => {
   });
 
   it('is named if the leader can', () => {
-    expect(tolerated(...withLeaderConnectedTo(NAMES))[1]).toContain('m2 gets nothing');
+    expect(tolerated(...withLeaderConnectedTo(NAMES))[1]).toContain('m2 receives no messages');
   });
 });
 

@@ -90,7 +90,7 @@ describe('watching etcd', () => {
     const { url } = await memberServer({ hasLogin: true });
     await expect(watcherOf({ urls: [url] }).poll(3_000)).rejects.toMatchObject({
       code: 'not-permitted',
-      message: `The state of this etcd is not known. ${url}: it tells its status only after a login (--user NAME).`,
+      message: `The state of this etcd is unknown. ${url}: it reports its status only after a login (--user NAME).`,
     });
   });
 });
@@ -120,7 +120,7 @@ it.each([
   const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, flagsFromEnvironment: variables } });
   onTestFinished(() => watcher.close());
   const { problems, system } = await watcher.poll(3_000);
-  expect(system?.title).toBe('etcd, from its metrics: it tells its status only after a login (--user NAME)');
+  expect(system?.title).toBe('etcd, from its metrics: it reports its status only after a login (--user NAME)');
   expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });
 

@@ -11,7 +11,7 @@ export interface MemberServer {
   readonly requests: readonly string[];
 }
 
-/** The only member of a cluster, which answers as etcd 3.5 does. With `hasLogin`, it tells its status only to root. */
+/** The only member of a cluster, which answers as etcd 3.5 does. With `hasLogin`, it reports its status only to root. */
 export async function memberServer({ hasLogin = false } = {}): Promise<MemberServer> {
   const requests: string[] = [];
   const server = createServer((request, response) => {

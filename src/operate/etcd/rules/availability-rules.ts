@@ -69,10 +69,10 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, running }) => {
     nodes.length === splitBrainResults.length
       ? formatNodeNames(nodes)
       : splitBrainResults.map(({ url }) => url).join(', ');
-  const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
+  const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each side has its own leader and member list, as after --force-new-cluster.`;
   const suggestions = [
-    'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
-    'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
+    'Send all clients to one side. Stop the other side, and keep its data directories: they may have writes that exist nowhere else.',
+    'raft log diff DIR DIR   # with a data directory from each side: shows where they differ',
   ];
   return [{ code: 'other-cluster', nodes, message, suggestions }];
 };
@@ -128,7 +128,7 @@ function suggestUpgradeCrashFix({ running }: EtcdObservation): readonly string[]
     .find((version) => !version.startsWith('3.4.'));
   if (newVersion === undefined) return [];
   return [
-    `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${newVersion}.`,
+    `The cluster was being upgraded from 3.4. If the others exit with "panic: not implemented", start them with ${newVersion}.`,
   ];
 }
 
@@ -143,7 +143,7 @@ export const findMissingMembers: EtcdRule = (observation, context) => {
       const isUnresponsive = member.probeFailure?.type === 'silent';
       // If the other members have no connection to this member either, the fault is not on this host.
       const isUnheardByPeers = !isUnresponsive && member.isConnected === false;
-      const peersNote = isUnheardByPeers ? ', and the other members get nothing from it' : '';
+      const peersNote = isUnheardByPeers ? ', and the other members receive no messages from it' : '';
       const subject = member === leader ? `${member.name}, the last leader,` : member.name;
       const leaderNote = member === leader ? ' There is no other leader yet.' : '';
       return {
@@ -223,8 +223,8 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, et
   }
   const message =
     second === undefined
-      ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
-      : `${formatNodeNames(disconnectedFollowers)} get nothing from each other. If the leader fails, there may be no new one.`;
+      ? `${first.name} receives no messages from another follower. If the leader fails, there may be no new one.`
+      : `${formatNodeNames(disconnectedFollowers)} receive no messages from each other. If the leader fails, there may be no new one.`;
   return [
     { code: 'partition', nodes: disconnectedFollowers, message, suggestions: suggestTwoWayPeerTest(first, second) },
   ];
@@ -252,7 +252,7 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
       isConnected === false || (knowsKeepAlives && hasNoPeerTraffic(pollResult.readings)),
   );
   if (runningVoters.length > 1 && areDisconnected) {
-    const message = `Writes are not possible: ${formatNodeNames(runningVoters)} run, but get nothing from each other.`;
+    const message = `Writes are not possible: ${formatNodeNames(runningVoters)} run, but receive no messages from each other.`;
     return [{ code: 'partition', nodes: runningVoters, message, suggestions: peerTests }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.

@@ -111,7 +111,7 @@ export const findFragmentedDatabases: EtcdRule = (observation, { diagnosed, etcd
   if (mostFragmented === undefined) return [];
   const upTo = fragmented.length === 1 ? '' : 'up to ';
   const message = `${formatNodeNames(observation.running.filter(isFragmented))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
-  const suggestion = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
+  const suggestion = `${etcdctl(fragmented, 'defrag')}   # one at a time: each blocks briefly`;
   return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [suggestion] }];
 };
 
@@ -125,11 +125,11 @@ export const findDivergedData: EtcdRule = (observation, context) => {
   const diverged = outliers.length > 0 ? outliers : alarmed;
   const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
   const healthy = members.filter((each) => !diverged.includes(each));
-  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`;
+  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # finally: writes are accepted again`;
   const [member] = diverged;
   if (member === undefined || diverged.length > 1) {
     const message = 'Reads and writes are refused: the data of the members differs.';
-    const advice = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
+    const advice = 'Replace the member whose hash differs from that of the majority, then disarm the alarm:';
     const suggestions = [compareSuggestion, advice, disarmSuggestion];
     return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
   }

@@ -47,7 +47,7 @@ export const findSlowEtcdDisks: EtcdRule = ({ running, leader }, { etcdctl }) =>
     if (bucket === undefined) return [];
     const isLeader = member === leader;
     const durationText = Number.isFinite(bucket[1]) ? `${bucket[0]} to ${bucket[1]} ms` : `more than ${bucket[0]} ms`;
-    const message = `The disk of ${member.name}${isLeader ? ', the leader,' : ''} is slow: a write takes ${durationText}.`;
+    const message = `fsync on ${member.name}${isLeader ? ', the leader,' : ''} takes ${durationText}: its disk is slow.`;
     const moveLeaderSuggestions =
       isLeader && transferTarget !== undefined
         ? [`${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}`]
@@ -79,7 +79,7 @@ export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { diagnosed }
     const buckets = [findMedianRoundTripBucket(leader, member), findMedianRoundTripBucket(member, leader)];
     const minRoundTripMs = Math.min(...buckets.map((bucket) => bucket?.[0] ?? 0));
     if (minRoundTripMs < SLOW_LINK_MS) return [];
-    const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a message and its answer take more than ${Math.round(minRoundTripMs)} ms.`;
+    const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a round trip takes more than ${Math.round(minRoundTripMs)} ms.`;
     const [url = member.url] = member.peerUrls;
     const suggestion = `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}`;
     return [{ code: 'slow-network', nodes: [member], message, suggestions: [suggestion] }];
@@ -91,7 +91,7 @@ export const findLaggingMembers: EtcdRule = ({ running, leader }, { diagnosed })
   return running.flatMap((member): readonly Finding[] => {
     const missingEntries = leaderCommitIndex - (member.reported.commitIndex ?? leaderCommitIndex);
     if (missingEntries < LAG_WARNING_ENTRIES || diagnosed.has(member)) return [];
-    const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
+    const message = `${member.name} is ${missingEntries} entries behind, and is catching up.`;
     const suggestion = 'Check again: if the gap has grown, its network or disk is too slow for the load.';
     return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
@@ -181,7 +181,7 @@ export const findMixedVersions: EtcdRule = ({ running }) => {
     ...(running.length > 2 && findKeepAliveBytes(oldest) !== findKeepAliveBytes(newest)
       ? ['Until then, raft can miss a broken link between followers.']
       : []),
-    ...(canCrashOldMembers ? ['Until then, do not run etcdctl auth status: it can end the members of 3.4.'] : []),
+    ...(canCrashOldMembers ? ['Until then, do not run etcdctl auth status: it can crash members that run 3.4.'] : []),
   ];
   const message = `The members run different versions: ${versionTexts.join('; ')}.`;
   return [{ code: 'versions-differ', nodes: notUpgraded, message, suggestions }];

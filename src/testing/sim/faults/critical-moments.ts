@@ -15,8 +15,8 @@ export const CRITICAL_MOMENTS = {
   compaction: 'while it deletes old log',
   snapshot: 'while a snapshot arrives',
   installation: 'while it installs a snapshot',
-  change: 'during a change of members',
-  'hand-over': 'during a hand-over',
+  change: 'during a membership change',
+  'hand-over': 'during a leadership transfer',
   start: 'just after its start',
 } as const;
 

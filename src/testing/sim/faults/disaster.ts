@@ -169,7 +169,7 @@ class RecoveryTrial {
       cluster.nodes.find(({ id }) => id === bestSurvivor.identity.id),
       'the best survivor',
     );
-    log(`${bestSurvivor.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
+    log(`${bestSurvivor.name} bootstraps a new cluster, which keeps everything up to entry ${safeThrough}`);
     if (safeThrough < bestSurvivor.committedThrough)
       fail(CHECKED_PROPERTY, `the plan gives up committed entries of ${bestSurvivor.name}`);
     await recoverNode(bestSurvivor, bootstrapNode.address, NEW_CLUSTER_ID);
@@ -185,7 +185,7 @@ class RecoveryTrial {
       return operator.isIdle;
     });
     if (hasJoined && (await this.#probeWithWrite())) this.#checkEntriesKept(Number(safeThrough));
-    else fail(CHECKED_PROPERTY, `the new cluster takes no write. ${describeNodeStatuses(voters)}`);
+    else fail(CHECKED_PROPERTY, `the new cluster accepts no writes. ${describeNodeStatuses(voters)}`);
   }
 
   /** Sends a write to the leader at every poll. Returns whether one succeeded before the deadline. */

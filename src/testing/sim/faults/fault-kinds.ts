@@ -237,7 +237,7 @@ export const SCENARIO_FAULTS = {
     },
   },
   'late-renewal': {
-    description: 'has a client that renews a lease just as it runs out',
+    description: 'has a client that renews a lease just as it expires',
     isPossible: ({ edgeCaseClient }) => edgeCaseClient.usesKvStore,
     inject: ({ edgeCaseClient }, node) => edgeCaseClient.renewLeaseLate(node),
   },

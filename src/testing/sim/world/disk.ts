@@ -173,7 +173,7 @@ export class FakeDisk implements DiskDevice {
     if (mountId === this.#currentMountId) return;
     throw new RaftError(
       'disk-failed',
-      `Cannot ${operation.kind} ${operation.path}: the process that mounted this disk has ended.`,
+      `Cannot ${operation.kind} ${operation.path}: the process that mounted this disk has exited.`,
     );
   }
 
