@@ -1,20 +1,13 @@
 // The report of `raft chaos`, and the actions with which it injects faults into a local cluster.
 
-import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { getCurrentProgramArgs, launchNodes } from '../../operate/local/launch.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
-import {
-  findNodeProcess,
-  type NodeState,
-  readProgramArgs,
-  signalNode,
-  waitForProcessState,
-} from '../../operate/local/node-process.ts';
+import { signalAndWait } from '../../operate/local/node-actions.ts';
+import { findNodeProcess, type NodeState, readProgramArgs } from '../../operate/local/node-process.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
-import { recordStop } from '../../operate/local/stop-record.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
@@ -106,8 +99,6 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
   return `${clientLabel}, from event ${calledAt} to ${until}: ${request}: ${result}`;
 }
 
-const SIGNAL_TIMEOUT_MS = 5_000;
-
 /** Creates the actions that inject faults. A restarted node runs the same program as at the time of this call. */
 export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programArgsById = new Map<string, readonly string[]>();
@@ -117,23 +108,10 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
     const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
     return nodes.filter((_, i) => processes[i]?.state === state);
   };
-  const signalAndWait = async (
-    nodes: readonly ClusterNode[],
-    signal: keyof typeof STATE_AFTER_SIGNAL,
-  ): Promise<void> => {
-    await Promise.all(nodes.map((node) => signalNode(node, signal)));
-    for (const node of nodes) {
-      if (await waitForProcessState(node, STATE_AFTER_SIGNAL[signal], SIGNAL_TIMEOUT_MS)) continue;
-      throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[signal]} after ${signal}.`);
-    }
-  };
   return {
-    async kill(nodes) {
-      await signalAndWait(nodes, 'SIGKILL');
-      for (const node of nodes) await recordStop(node, 'killed', 'raft chaos');
-    },
-    pause: (nodes) => signalAndWait(nodes, 'SIGSTOP'),
-    resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT'),
+    kill: (nodes) => signalAndWait(nodes, 'SIGKILL', 'raft chaos'),
+    pause: (nodes) => signalAndWait(nodes, 'SIGSTOP', 'raft chaos'),
+    resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT', 'raft chaos'),
     async start(nodes) {
       const stopped = await filterByState(nodes, 'stopped');
       // Record which nodes have data, so that an empty data directory later counts as data loss.
@@ -146,5 +124,3 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
     setNetwork: (faults) => setLinkFaults(cluster, faults),
   };
 }
-
-const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;

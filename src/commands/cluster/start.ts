@@ -2,7 +2,10 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
+import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { startStoppedNodes } from '../../operate/local/node-actions.ts';
+import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 
 export class ClusterStart extends BaseCommand {
   static override summary = 'Start nodes of a local cluster that are not running.';
@@ -19,8 +22,12 @@ are already running, and nodes that were removed from the cluster.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
+    const startedAtMs = Date.now();
     const status = await startStoppedNodes(flags.dir, splitNodeNames(argv));
-    const notes = status.events.map(({ node, message }) => `${node} ${message}.`);
-    this.printResult(status, () => [renderClusterTable(status), ...notes].join('\n'));
+    // The nodes have started, so a cluster that rejects this client must not fail the command.
+    const overview = await fetchClusterOverview(toTargetCluster(await requireCluster(flags.dir))).catch(() => null);
+    const events = overview?.events.filter(({ type, atMs }) => type === 'healed' && atMs >= startedAtMs) ?? [];
+    const notes = events.map(({ node, message }) => `${node} ${message}.`);
+    this.printResult({ ...status, events }, () => [renderClusterTable(status), ...notes].join('\n'));
   }
 }

@@ -1,4 +1,3 @@
-import type { NodeReport } from '../../client/protocol/schema.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import type { ServiceEvent } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
@@ -32,14 +31,14 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
     listedMessages.add(message);
     return isNew;
   };
-  return [...events, ...nodes.flatMap(({ name, report }) => listHealingEvents(name, report))]
+  return [...events, ...nodes.flatMap(listHealingEvents)]
     .sort((a, b) => a.atMs - b.atMs)
     .filter(isFirstOccurrence)
     .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
 }
 
-export function listHealingEvents(node: string, report: NodeReport | null): readonly ClusterEvent[] {
+function listHealingEvents({ name: node, report }: ObservedNode): readonly ClusterEvent[] {
   if (report?.healed === undefined) return [];
   const { atMs, oldDataDir } = report.healed;
   const message = `found damaged data and rejoined to copy it from the other nodes; the old files are in ${oldDataDir}`;

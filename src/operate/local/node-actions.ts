@@ -1,9 +1,6 @@
 // Starts and signals the node processes of a local cluster.
 
-import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { listHealingEvents } from '../health/cluster-events.ts';
-import type { ClusterEvent } from '../health/overview.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
@@ -18,7 +15,6 @@ import { stopNodes } from './stop-nodes.ts';
 import { recordStop } from './stop-record.ts';
 
 const SIGNAL_TIMEOUT_MS = 5_000;
-const REPORT_TIMEOUT_MS = 2_500;
 
 /** The actions that `raft top` can perform on a node. Each resolves with a sentence that describes the result. */
 export interface TopNodeActions {
@@ -31,13 +27,12 @@ export interface TopNodeActions {
 
 /**
  * Starts the named nodes that are stopped, or all stopped nodes if none is named, and waits until they respond. Skips
- * nodes that were removed from the cluster, but throws `configuration` if one of them is named. `events` lists
- * the nodes that found damaged data as they started.
+ * nodes that were removed from the cluster, but throws `configuration` if one of them is named.
  */
 export async function startStoppedNodes(
   dir: string | undefined,
   names: readonly string[],
-): Promise<LocalClusterStatus & { readonly events: readonly ClusterEvent[] }> {
+): Promise<LocalClusterStatus> {
   // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
   const cluster = await markEstablished(await requireCluster(dir));
   const nodes = selectNodes(cluster, names);
@@ -59,19 +54,7 @@ export async function startStoppedNodes(
   }
   const blocked = toStart.find((node) => !startable.includes(node));
   if (blocked !== undefined) throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
-  return { ...(await readLocalClusterStatus(cluster, nodes)), events: await fetchHealingEvents(cluster, startable) };
-}
-
-async function fetchHealingEvents(
-  { credentials }: Cluster,
-  nodes: readonly ClusterNode[],
-): Promise<readonly ClusterEvent[]> {
-  const probe = new NodeProbe(credentials);
-  const fetchEvents = async ({ name, url }: ClusterNode) => {
-    const result = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
-    return result.type === 'report' ? listHealingEvents(name, result.report) : [];
-  };
-  return (await Promise.all(nodes.map(fetchEvents)).finally(() => probe.close())).flat();
+  return await readLocalClusterStatus(cluster, nodes);
 }
 
 const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
@@ -91,16 +74,25 @@ export async function signalNodes(
       suggestions: [`Start it: raft cluster start ${node.name}`],
     });
   }
+  await signalAndWait(nodes, signal, command);
+  return await readLocalClusterStatus(cluster, nodes);
+}
+
+/** Signals the nodes at the same time. `command` is recorded as the cause of a kill. */
+export async function signalAndWait(
+  nodes: readonly ClusterNode[],
+  signal: keyof typeof STATE_AFTER_SIGNAL,
+  command: string,
+): Promise<void> {
   const expectedState = STATE_AFTER_SIGNAL[signal];
+  await Promise.all(nodes.map((node) => signalNode(node, signal)));
   for (const node of nodes) {
-    await signalNode(node, signal);
     if (!(await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS))) {
       const message = `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
       throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
     }
     if (signal === 'SIGKILL') await recordStop(node, 'killed', command);
   }
-  return await readLocalClusterStatus(cluster, nodes);
 }
 
 export function createTopActions({ dir }: Cluster): TopNodeActions {
