@@ -2,9 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
 import { run } from '@oclif/core/run';
+import { ux } from '@oclif/core/ux';
 import { formatJsonLine } from '../lib/text/json-line.ts';
+import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
+import { expandAlias } from './aliases.ts';
 import { saveUserEnvironment } from './environment.ts';
 import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
+import { ROOT_HELP } from './root-help.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
 const FLUSH_TIMEOUT_MS = 10_000;
@@ -19,14 +23,19 @@ export interface ProgramOptions {
 }
 
 /** Runs the command line. Reports only failures that occur before a command starts; commands report their own. */
-export async function main(args: readonly string[], program: ProgramOptions): Promise<void> {
-  saveUserEnvironment(program.environment ?? process.env);
+export async function main(
+  typedArgs: readonly string[],
+  { root, plugins, environment }: ProgramOptions,
+): Promise<void> {
+  saveUserEnvironment(environment ?? process.env);
   applyNoColor();
+  const args = expandAlias(expandHelpAndVersion(typedArgs));
+  if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(prefixWithNpxIfNeeded(ROOT_HELP));
   try {
-    await run(expandHelpAndVersion(args), toLoadOptions(program));
+    await run(args, { root: fileURLToPath(root), plugins });
   } catch (error) {
-    const exitCode =
-      getRequestedExitCode(error) ?? reportFailure(await explainUnknownCommand(error, args, program), args);
+    const cause = isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
+    const exitCode = getRequestedExitCode(error) ?? reportFailure(cause, args);
     // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.
     const pending = [process.stdout, process.stderr].filter((stream) => stream.writable && stream.writableLength > 0);
     const flushed = Promise.all(pending.map((stream) => new Promise((resolve) => stream.write('', resolve))));
@@ -39,20 +48,6 @@ export async function main(args: readonly string[], program: ProgramOptions): Pr
 function expandHelpAndVersion(args: readonly string[]): string[] {
   if (args[0] === 'help') return [...args.slice(1), '--help'];
   return args.length === 1 && args[0] === 'version' ? ['--version'] : [...args];
-}
-
-function toLoadOptions(program: ProgramOptions): Interfaces.LoadOptions {
-  const { root, plugins } = program;
-  return { root: fileURLToPath(root), plugins };
-}
-
-/** Replaces oclif's error for an unknown command with one that suggests a correction. */
-async function explainUnknownCommand(
-  error: unknown,
-  args: readonly string[],
-  { root }: ProgramOptions,
-): Promise<unknown> {
-  return isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
 }
 
 function reportFailure(error: unknown, args: readonly string[]): number {

@@ -6,6 +6,7 @@ import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError, type RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
+import { ALIASES } from './aliases.ts';
 import { type Failure, HELP_SUGGESTION } from './failure.ts';
 
 const EDIT_DISTANCE_MAX = 2;
@@ -25,7 +26,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'kv list': ['ls', 'keys', 'scan', 'range'],
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],
   'cluster down': ['destroy', 'shutdown'],
-  'cluster start': ['restart'],
+
   'cluster status': ['list', 'ls', 'ps', 'info', 'show', 'health'],
   'config get': ['list', 'ls', 'show', 'members', 'peers', 'list-peers', 'member'],
   'leader show': ['get', 'who', 'status'],
@@ -37,6 +38,16 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'snapshot save': ['backup'],
   'node run': ['start', 'up', 'serve'],
 };
+
+/** Commands that stop nodes or delete data. They are never suggested for a typo, which may have meant one that reads. */
+const DESTRUCTIVE_COMMANDS: ReadonlySet<string> = new Set([
+  ...['down', 'kill', 'partition', 'pause', 'remove', 'restart', 'stop'].map((verb) => `cluster ${verb}`),
+  ...['chaos', 'config remove', 'config set', 'guard', 'kv delete', 'kv txn', 'log repair', 'node rejoin'],
+  ...['recover apply', 'snapshot restore', 'tls renew', 'upgrade finish'],
+]);
+
+/** Words that get only a help page: `demote` needs other arguments, and `stop` may be a typo of `top`. */
+const HELP_PAGES = new Map(Object.entries({ demote: 'config set --help', stop: 'cluster --help' }));
 
 interface CommandGuess {
   /** The name of a command or of a topic. */
@@ -59,11 +70,12 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   const [firstWord = ''] = words;
   const topicCommands = commands.filter((name) => name.startsWith(`${firstWord} `));
   const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
-  const guess =
-    guessBySynonym(words, commands) ?? guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
+  const topic = topicCommands.length > 0 ? `${firstWord} ` : '';
+  const names = [...commands, ...ALIASES.keys()].filter((name) => name.startsWith(topic));
+  const guess = guessBySynonym(words, commands) ?? guessBySpelling(words, names);
   return createUsageError(`Unknown command: ${JSON.stringify(truncateName(typedName))}.`, [
     ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
-    `raft ${topicCommands.length > 0 ? `${firstWord} ` : ''}--help   # lists the commands`,
+    `raft ${topic}--help   # lists the commands`,
   ]);
 }
 
@@ -86,9 +98,8 @@ function guessBySynonym(
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
-  // Spelling correction would turn `demote` into `remove`. The right command is `config set`, but it takes different
-  // arguments, so suggest only its help.
-  if (word === 'demote') return { name: 'config set --help', replacedWordCount: Number.POSITIVE_INFINITY };
+  const helpPage = HELP_PAGES.get(word);
+  if (helpPage !== undefined) return { name: helpPage, replacedWordCount: Number.POSITIVE_INFINITY };
   const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
   );
@@ -102,14 +113,25 @@ function guessBySynonym(
 function guessBySpelling(words: readonly string[], commands: readonly string[]): CommandGuess | undefined {
   const topics = commands.map((name) => name.split(' ')[0] ?? '');
   const twoWords = words.slice(0, 2).join(' ');
-  const twoWordMatch = findSimilarName(twoWords, commands);
+  const twoWordMatch = findHarmlessName(twoWords, commands);
   // A second word is part of the name only if it makes the match closer. Otherwise it is an argument.
   if (twoWordMatch !== undefined && editDistance(twoWords, twoWordMatch) < editDistance(words[0] ?? '', twoWordMatch))
     return { name: twoWordMatch, replacedWordCount: 2 };
-  const name = findSimilarName(words[0] ?? '', [...commands, ...topics]);
+  const name = findHarmlessName(words[0] ?? '', [...commands, ...topics]);
   if (name === undefined) return undefined;
   // For a topic, drop the remaining words: a topic alone lists its commands.
-  return { name, replacedWordCount: commands.includes(name) ? 1 : Number.POSITIVE_INFINITY };
+  const keepsArguments = commands.includes(name) && !isDestructive(`${name} ${words[1]}`);
+  return { name, replacedWordCount: keepsArguments ? 1 : Number.POSITIVE_INFINITY };
+}
+
+function isDestructive(name: string): boolean {
+  return DESTRUCTIVE_COMMANDS.has(ALIASES.get(name) ?? name);
+}
+
+/** Like `findSimilarName`, but finds nothing if a destructive command is closer than every other name. */
+function findHarmlessName(typed: string, names: readonly string[]): string | undefined {
+  const name = findSimilarName(typed, [...names.filter((each) => !isDestructive(each)), ...names]);
+  return name === undefined || isDestructive(name) ? undefined : name;
 }
 
 /** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */

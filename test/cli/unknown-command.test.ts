@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ALIASES, expandAlias } from '../../src/cli/aliases.ts';
 import { createUnknownCommandError, readCommandNames } from '../../src/cli/unknown-command.ts';
+
+import { scaled } from '../support/scale.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 
@@ -11,14 +14,18 @@ describe('an unknown command', () => {
     [['config', 'demote', 'a'], 'Unknown command: "config demote".', 'Did you mean: raft config set --help'],
     [['clustr', 'up'], 'Unknown command: "clustr".', 'Did you mean: raft cluster up'],
     [['clustr'], 'Unknown command: "clustr".', 'Did you mean: raft cluster'],
-    [['kv', 'set', 'a', 'b'], 'Unknown command: "kv set".', 'Did you mean: raft kv put a b'],
+    [['kv', 'write', 'a', 'b'], 'Unknown command: "kv write".', 'Did you mean: raft kv put a b'],
     [['put', 'a', 'b'], 'Unknown command: "put".', 'Did you mean: raft kv put a b'],
     [['statsu', '--cluster', 'x'], 'Unknown command: "statsu".', 'Did you mean: raft status --cluster x'],
     [['comman', 'x'], 'Unknown command: "comman".', 'Did you mean: raft command x'],
     [['sta', 'tus'], 'Unknown command: "sta".', 'Did you mean: raft status'],
     [['stats'], 'Unknown command: "stats".', 'Did you mean: raft status'],
     [['inspect', 'x.log'], 'Unknown command: "inspect".', 'Did you mean: raft log inspect x.log'],
-    [['cluster', 'list'], 'Unknown command: "cluster list".', 'Did you mean: raft cluster status'],
+    [['cluster', 'ps'], 'Unknown command: "cluster ps".', 'Did you mean: raft cluster status'],
+    [['cluster', 'sop'], 'Unknown command: "cluster sop".', 'Did you mean: raft cluster top'],
+    [['membr', 'list'], 'Unknown command: "membr".', 'Did you mean: raft member list'],
+    [['stop'], 'Unknown command: "stop".', 'Did you mean: raft cluster --help'],
+    [['kill', 'node2'], 'Unknown command: "kill".', 'Did you mean: raft cluster kill node2'],
   ])('gets a suggestion: %j', async (words, message, meant) => {
     const error = createUnknownCommandError(words, await readCommandNames(ROOT));
 
@@ -49,4 +56,48 @@ describe('an unknown command', () => {
     ]);
     expect(createUnknownCommandError(['x'.repeat(100_000)], commands).message.length).toBeLessThan(100);
   });
+});
+
+/** Commands that neither stop a node nor delete data. A command that is not listed here counts as destructive. */
+const HARMLESS = new RegExp(
+  `^(${[
+    'autocomplete.*|backup.*|bench|command|leader.*|lock|query|simulate|status|top',
+    'cluster (add|heal|logs|resume|start|status|up)',
+    'config (add|get|promote)',
+    'kv (cas|get|list|put|watch)',
+    'log (bisect|blame|diff|dump|export|inspect|salvage|state|stats|undelete|verify)',
+    'node (may-stop|run)|recover plan|snapshot (inspect|save)|tls (init|issue|show)',
+  ].join('|')})$`,
+);
+
+const LETTERS = 'sabcdefghijklmnopqrtuvwxyz'.slice(0, scaled(1, 26));
+
+/** Every text that differs from `name` by one missing, extra, wrong or swapped letter. */
+function listTypos(name: string): readonly string[] {
+  return [...`${name} `].flatMap((_, at) => {
+    const [before, after] = [name.slice(0, at), name.slice(at + 1)];
+    return [
+      before + after,
+      before + after.slice(0, 1) + name.slice(at, at + 1) + after.slice(1),
+      ...[...LETTERS].flatMap((letter) => [before + letter + after, before + letter + name.slice(at)]),
+    ];
+  });
+}
+
+it('never suggests a command that stops or deletes for a typo of any command or alias', async () => {
+  const commands = await readCommandNames(ROOT);
+  const findCommand = (line: string) => {
+    const expanded = expandAlias([...line.split(' '), 'ARGUMENT']).join(' ');
+    return commands.find((name) => expanded.startsWith(`${name} `));
+  };
+  const typos = [...commands, ...ALIASES.keys()].flatMap(listTypos).filter((typo) => findCommand(typo) === undefined);
+
+  const dangerous = typos.flatMap((typo) => {
+    const [suggestion = ''] = createUnknownCommandError(expandAlias(typo.split(' ')), commands).suggestions;
+    const command = findCommand(/^Did you mean: raft (.*)(?<!--help)$/.exec(suggestion)?.[1] ?? '');
+    return command === undefined || HARMLESS.test(command) ? [] : [`${typo}: ${suggestion}`];
+  });
+
+  expect(typos.length).toBeGreaterThan(2_000);
+  expect(dangerous).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { ALIASES } from '../../cli/aliases.ts';
 import { backupArgument, parseRetentionMs } from '../../cli/backup/arguments.ts';
 import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
@@ -10,13 +11,13 @@ import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { runBackup } from '../../operate/backup/runner.ts';
 
 export class BackupCommand extends BaseCommand {
-  static override summary = 'Back up a cluster continuously, to restore any moment.';
+  static override summary = 'Back up a cluster continuously, for point-in-time recovery.';
 
   static override description =
-    prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and continues where it
-was when you start it again. A file never changes once it has its name, so you can copy the directory while it grows.
-Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored;
-for your own state machine, only with --machine FILE.`;
+    prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and resumes where
+it stopped when you restart it. Finished files never change, so you can copy the directory while it grows. Restore it
+with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored; for your
+own state machine, only with --machine FILE.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',
@@ -27,8 +28,7 @@ for your own state machine, only with --machine FILE.`;
 
   static override flags = {
     keep: Flags.custom<number>({
-      description:
-        'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
+      description: 'Retention period, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
       helpValue: 'TIME',
       parse: async (text) => parseRetentionMs(text),
     })(),
@@ -39,6 +39,11 @@ for your own state machine, only with --machine FILE.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupCommand);
+    const similarCommand = ALIASES.get(`backup ${args.backup}`);
+    if (similarCommand !== undefined)
+      this.note(
+        `Backing up into ./${args.backup}. If you meant raft ${similarCommand}, add the directory of the backup.`,
+      );
     const stopController = new AbortController();
     // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.
     this.setSignalHandler((signal) =>

@@ -5,13 +5,14 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { listKvItems } from '../../client/kv-list.ts';
+import { createUsageError } from '../../lib/errors.ts';
 
 export class KvList extends BaseCommand {
   static override summary = 'List keys and their values in order.';
 
   static override description =
-    prose`Prints one key per line, with a tab before its value. A long list is not a snapshot: it can include writes that happen
-while it is read.`;
+    prose`Prints one key per line, with a tab before its value. A long list is not a snapshot: it can include writes
+that happen while it is read.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -22,6 +23,7 @@ while it is read.`;
   static override args = { prefix: optionalArgument('List only keys with this prefix.') };
 
   static override flags = {
+    prefix: Flags.string({ description: 'The same as the argument PREFIX.', helpValue: 'PREFIX' }),
     limit: countFlag({ description: 'List at most this many keys.' }),
     stale: Flags.boolean({ description: 'Read from any node. The values may be outdated.' }),
     ...requestFlags,
@@ -29,9 +31,12 @@ while it is read.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvList);
+    if (args.prefix !== undefined && flags.prefix !== undefined)
+      throw createUsageError('Give PREFIX or --prefix, not both.');
+    const prefix = args.prefix ?? flags.prefix ?? '';
     const consistency = flags.stale ? 'stale' : 'linearizable';
     await withClient(flags, async (client) => {
-      for await (const item of listKvItems(client, { prefix: args.prefix ?? '', limit: flags.limit, consistency }))
+      for await (const item of listKvItems(client, { prefix, limit: flags.limit, consistency }))
         await this.writeResult(item, () => `${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}`);
     });
   }

@@ -3,6 +3,7 @@ import { isBuiltin } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type Command, Plugin } from '@oclif/core';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { ROOT_HELP } from '../../../src/cli/root-help.ts';
 import { raft } from './runner.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -71,14 +72,18 @@ describe('the help', () => {
   });
 
   it('is printed for the program, a topic and a command', async () => {
-    const [program, topic, command] = await Promise.all([
+    const [program, bare, alias, topic, command] = await Promise.all([
       raft(['--help']),
+      raft([]),
+      raft(['help', 'member', 'add']),
       raft(['cluster', '--help']),
       raft(['cluster', 'up', '--help']),
     ]);
 
     expect([program.code, topic.code, command.code]).toEqual([0, 0, 0]);
-    expect(program.stdout).toContain('COMMANDS');
+    expect(program.stdout).toBe(`${ROOT_HELP}\n`);
+    expect(bare).toMatchObject({ code: 0, stdout: program.stdout });
+    expect(alias.stdout).toContain('$ raft config add MEMBER');
     expect(topic.stdout).toContain('cluster up ');
     expect(command.stdout).toContain('$ raft cluster up -n 5');
   });

@@ -1,0 +1,41 @@
+// Rewrites the command names that people guess from other tools. Unlike oclif's aliases, these do not clutter the help.
+
+import { parseArgs } from 'node:util';
+
+/** The command or topic that each alias stands for. */
+export const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['backup restore', 'snapshot restore'],
+  ['backup status', 'backup list'],
+  ['cluster list', 'cluster status'],
+  ['cluster top', 'top'],
+  ['config list', 'config get'],
+  ['endpoint health', 'status'],
+  ['endpoint status', 'status'],
+  ['kv del', 'kv delete'],
+  ['kv ls', 'kv list'],
+  ['kv rm', 'kv delete'],
+  ['kv set', 'kv put'],
+  ['logs', 'cluster logs'],
+  ['ls', 'kv list'],
+  ['member', 'config'],
+  ['member list', 'config get'],
+  ['members', 'config get'],
+  ['snapshot status', 'snapshot inspect'],
+]);
+
+/** Replaces an alias at the start of a command line. The longest alias wins. */
+export function expandAlias(args: readonly string[]): string[] {
+  for (const length of [2, 1]) {
+    const command = ALIASES.get(args.slice(0, length).join(' '));
+    if (command !== undefined && !isBackupCommand(args)) return [...command.split(' '), ...args.slice(length)];
+  }
+  return [...args];
+}
+
+/** Without a further argument, `raft backup restore` backs up into ./restore. Scripts may rely on that. */
+function isBackupCommand(args: readonly string[]): boolean {
+  if (args[0] !== 'backup' || args.includes('--help') || args.includes('-h')) return false;
+  const withValue = { type: 'string' } as const;
+  const options = { keep: withValue, machine: withValue, dir: withValue, server: withValue, tls: withValue };
+  return parseArgs({ args: [...args], options, strict: false }).positionals.length <= 2;
+}

@@ -1,0 +1,59 @@
+/** The text of `raft --help`, grouped by task. oclif's own lists only topics, in alphabetical order. */
+export const ROOT_HELP = `Run Raft clusters. Inspect and rescue those of etcd, Consul, Nomad and Vault.
+
+EXAMPLES
+  raft cluster up -n 5              # start five nodes on this machine
+  raft kv put greeting hello        # write a key to them
+  raft log undelete /var/lib/etcd   # list what was deleted from etcd
+
+RUN A CLUSTER
+  cluster up|down|restart     Start, stop or restart a cluster on this machine
+  cluster add|remove          Add or remove a node on this machine
+  cluster start|stop|logs     Start or stop single nodes, or show their output
+  node run                    Run one node, as on a production server
+  member list|add|remove      Show or change the members (more: config --help)
+  leader show|transfer        Find the leader, or move leadership
+  node may-stop               Check that stopping a node keeps the quorum
+  tls init|issue|renew|show   Manage certificates and tokens
+  upgrade finish              Enable new features after a rolling upgrade
+
+READ AND WRITE
+  kv get|put|delete|list      Use the key-value store (also: watch, cas, txn)
+  lock NAME -- COMMAND        Run a command while holding a distributed lock
+  command, query              Write to or read from your own state machine
+
+MONITOR (also etcd)
+  status                      Check health once: leader, lag and problems
+  top                         Watch a live dashboard, or record an incident
+
+INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
+  log verify                  Check a data directory or etcd backup for damage
+  log inspect|dump|export     Browse entries, or write JSON, CSV or Parquet
+  log blame KEY               Show who changed a key, and when
+  log state                   Show keys and values as of an index or a time
+  log stats                   Show what takes up space, and who writes most
+  log diff                    Compare members' logs, or two backups by key
+  log bisect                  Find the entry that made a condition true
+
+RESCUE ETCD
+  log undelete                Recover deleted keys or Kubernetes objects
+  log salvage                 Build a restorable backup from corrupt etcd data
+  status DIR...               Choose the member to recover from if all are down
+
+BACK UP AND REPAIR (clusters that raft runs)
+  snapshot save|inspect       Save a one-time backup to a file, or check one
+  backup DIR                  Back up continuously, for point-in-time recovery
+  backup list|verify DIR      Show the restorable times, or test the backup
+  snapshot restore            Restore a snapshot or backup, or some of its keys
+  log repair                  Repair the damaged log of a stopped node
+  node rejoin                 Rebuild a node that has lost its data
+  recover plan|apply          Recover a cluster that has lost its quorum
+
+TEST
+  cluster kill|pause|resume   Crash or freeze local nodes (see cluster status)
+  cluster partition|heal      Split the local network, or reconnect it
+  chaos, simulate             Inject random faults, in real or simulated time
+  bench                       Measure throughput and latency
+
+Flags and examples: raft COMMAND --help. Every command accepts --json.
+Shell completion: raft autocomplete. Version: raft --version.`;

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { expandAlias } from '../../src/cli/aliases.ts';
+import { ROOT_HELP } from '../../src/cli/root-help.ts';
+import { commands, problemOf } from '../support/calls.ts';
+
+const LINES = ROOT_HELP.split('\n');
+
+/** The commands in the left column, with `kv get|put` and `chaos, simulate` spelled out and aliases replaced. */
+const LISTED = LINES.flatMap((line) => /^ {2}(?!raft )([a-z]\S*(?: [a-z]\S*)?)/.exec(line)?.[1]?.split(', ') ?? [])
+  .map((cell) => cell.split(' '))
+  .flatMap(([first = '', verbs]) => verbs?.split('|').map((verb) => [first, verb]) ?? [[first]])
+  .map((words) => expandAlias(words).join(' '));
+
+it('fits a tall screen of 80 columns', () => {
+  expect(LINES.filter((line) => line.length >= 80)).toEqual([]);
+  expect(LINES.length).toBeLessThanOrEqual(60);
+});
+
+it('lists only commands that exist', () => {
+  expect(LISTED.length).toBeGreaterThan(50);
+  expect(LISTED.flatMap((name) => problemOf(name, 'mentioned') ?? [])).toEqual([]);
+});
+
+it('begins with three examples that can be typed', () => {
+  const examples = LINES.slice(3, 6).map((line) => /^ {2}raft (.*?) +#/.exec(line)?.[1] ?? line);
+
+  expect(examples.flatMap((example) => problemOf(example, 'complete') ?? [])).toEqual([]);
+});
+
+it('leads to every command, by its name or by the help of its topic', () => {
+  const isReachable = (name: string) => {
+    const [topic, verb] = name.split(' ');
+    const mention = new RegExp(`\\b(${name}|${topic} --help)\\b|^  ${topic} .*\\(also: .*\\b${verb}\\b`, 'm');
+    return LISTED.includes(name) || mention.test(ROOT_HELP.replaceAll(/(?<=^ {2}\S+ \S+ {2,})[^(\n]*/gm, ''));
+  };
+  const names = commands.filter(({ hidden }) => !hidden).map(({ id }) => id.replaceAll(':', ' '));
+
+  expect(names.filter((name) => !isReachable(name))).toEqual([]);
+  expect(isReachable('log polish')).toBe(false);
+});
