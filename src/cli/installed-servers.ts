@@ -1,4 +1,4 @@
-// Lets `raft status` and `raft log verify` work without arguments on a machine with etcd, Consul, Nomad or Vault.
+// Lets `raft status` and `raft log` work without arguments on a machine with etcd, Consul, Nomad or Vault.
 
 import { findInstalledServers, type InstalledServer } from '../inspect/source/foreign/installed-servers.ts';
 import { RaftError } from '../lib/errors.ts';

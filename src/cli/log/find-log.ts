@@ -17,22 +17,13 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
-import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
+import { optionalArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
 
-const LOG_DESCRIPTION =
-  'A log file (also gzipped or zipped; - for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
-
-export const logArgument = { log: requiredArgument(LOG_DESCRIPTION) };
-
-export const installedLogArgument = {
-  log: optionalArgument(`${LOG_DESCRIPTION} Default, on a terminal: those of these programs on this machine.`),
-};
-
-export const optionalLogArgument = {
+export const logArgument = {
   log: optionalArgument(
-    `${LOG_DESCRIPTION} Default: the one with the most committed entries in the cluster directory.`,
+    'A log file (also gzipped or zipped; - for standard input), a data directory (also of etcd, Consul, Nomad or Vault), a cluster directory, or the name of a local node. Default: the local cluster, or on a terminal the server installed on this machine.',
   ),
 };
 
@@ -170,6 +161,6 @@ export async function findLocalCluster(dir: string | undefined): Promise<Cluster
   return await readCluster(clusterDir);
 }
 
-function isClusterDirectory(path: string): boolean {
+export function isClusterDirectory(path: string): boolean {
   return existsSync(resolve(path, CLUSTER_FILE));
 }

@@ -5,6 +5,7 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -23,6 +24,7 @@ import { getIndexName, type IndexName } from '../../inspect/source/foreign/etcd-
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogBisect extends LogCommand {
   static override summary = 'Find the entry that first made a condition on the state true.';
@@ -30,7 +32,8 @@ export class LogBisect extends LogCommand {
   static override description =
     prose`Replays the log from its first entry. The condition is in the Common Expression Language (CEL). It can use
 state, a map from keys to values, and index, term, kind, op, key and value of the entry; a missing key makes it false.
-With --machine FILE, state is that of the machine, and text replaces key and value. The exit code is 3 if no entry makes it true. The command is read-only and works while a node is writing.`;
+With --machine FILE, state is that of the machine, and text replaces key and value. The exit code is 3 if no entry makes
+it true. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     `<%= config.bin %> <%= command.id %> node1 --when 'state["greeting"] == "hello"'`,
@@ -51,8 +54,10 @@ With --machine FILE, state is that of the machine, and text replaces key and val
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
+    const command = `raft log bisect --when ${quoteShellArg(flags.when)}`;
+    const log = await chooseLog(args.log, { command, flags, note: this.note });
     const machine = await loadReplayMachine(flags.machine);
-    const { location, writerStatus } = await this.requirePast(args.log, flags);
+    const { location, writerStatus } = await this.requirePast(log, flags);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
     const result = await withThroughputBar('Replaying', async ({ update }) => {

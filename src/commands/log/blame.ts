@@ -6,9 +6,9 @@ import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
-import { optionalLogArgument } from '../../cli/log/find-log.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
+import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
-import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
 import { readKeyHistory, suggestKeyLookup } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
@@ -23,13 +23,12 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogBlame extends LogCommand {
-  static override summary = 'Show the history of a key or a lock, the oldest change first.';
+  static override summary = 'Show the history of a key or a lock, oldest change first.';
 
   static override description =
-    prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing are left out: a
-failed cas, or a repeated command of a session. In logs of etcd, Consul and Vault, they are listed with the reason. Without LOG, it reads the log with the most committed entries in the
-cluster directory. The exit code is 3 if the key never changed. The command is read-only and works while a node is
-writing.`;
+    prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing are left out: a failed
+cas, or a repeated command of a session. In logs of etcd, Consul and Vault, they are listed with the reason. The exit
+code is 3 if the key never changed. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -38,11 +37,11 @@ writing.`;
     '<%= config.bin %> <%= command.id %> /registry/namespaces/shop /var/lib/etcd --audit-log audit.log',
   ];
 
-  static override args = { key: keyArgument, ...optionalLogArgument };
+  static override args = { key: keyArgument, ...logArgument };
 
   static override flags = {
     'audit-log': Flags.string({
-      description: 'Name the users from this Kubernetes audit log, which may be gzipped. Repeat it for each file.',
+      description: 'Look up users in this Kubernetes audit log, which may be gzipped. Repeat it for each file.',
       helpValue: 'FILE',
       multiple: true,
       // Otherwise the key and the log would be read as audit logs.
@@ -57,7 +56,8 @@ writing.`;
     const { args, flags } = await this.parse(LogBlame);
     const { key } = args;
     let hasFoundChange = false;
-    const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
+    const command = `raft log blame ${quoteShellArg(key)}`;
+    const logName = await chooseLog(args.log, { command, flags, note: this.note, codeIfMissing: 'no-such-file' });
     const { location, writerStatus } = await this.requirePast(logName, flags);
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
@@ -119,12 +119,6 @@ writing.`;
         this.note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: cut off, or not an audit event.`);
     }
     return audit;
-  }
-
-  async #chooseMostCommittedLog(dir: string | undefined): Promise<string> {
-    const { name, dataDir } = await findMostCommittedNode(dir);
-    this.note(`Reading the log of ${name}, which has the most committed entries.`);
-    return dataDir;
   }
 }
 

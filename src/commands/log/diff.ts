@@ -1,13 +1,14 @@
 import { statSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-import { findLocalCluster } from '../../cli/log/find-log.ts';
+
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
@@ -31,11 +32,11 @@ export class LogDiff extends LogCommand {
 
   static override description =
     prose`Shows where the logs diverge, which entries each of them has from there, which log is the newest, and the last
-index that is known to be committed. Data directories record what is committed; log files do not. The exit code is 65 if the logs conflict,
-because one of them must be damaged, or if damage leaves nothing to compare. It is 3 if the logs have no index in
-common. The command is read-only and works while nodes are writing. With --keys, it lists the keys that differ between two
-backups, members or moments (PATH@INDEX, PATH@TIME, or in etcd PATH@rev:N), and the exit code is 3 if any does. Members of one cluster are
-compared at the newest revision that both have.`;
+index that is known to be committed. Data directories record what is committed; log files do not. The exit code is 65 if
+the logs conflict, because one of them must be damaged, or if damage leaves nothing to compare. It is 3 if the logs have
+no index in common. The command is read-only and works while nodes are writing. With --keys, it lists the keys that
+differ between two backups, members or points in time (PATH@INDEX, PATH@TIME, or in etcd PATH@rev:N), and the exit code
+is 3 if any does. Members of one cluster are compared at the newest revision that both have.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 node3',
@@ -48,7 +49,7 @@ compared at the newest revision that both have.`;
   static override strict = false;
 
   static override args = {
-    logs: requiredArgument('Two logs or more: log files, data directories, or nodes of the cluster in this directory.'),
+    logs: optionalArgument('Two or more logs or local nodes, or a cluster directory. Default: all local nodes.'),
   };
 
   static override flags = {
@@ -67,15 +68,12 @@ compared at the newest revision that both have.`;
   };
 
   async run(): Promise<void> {
-    const { argv, flags } = await this.parse(LogDiff);
-    const names = argv.map(String);
-    if (flags.keys) return await this.#compareKeys(names, flags);
+    const { args, argv, flags } = await this.parse(LogDiff);
+    if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
+    const names = argv.length > 1 ? argv.map(String) : await listLogs(args.logs, flags.dir);
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (names.length < 2 || names.length > MEMBERS_MAX)
-      throw createUsageError(
-        `Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`,
-        await suggestDiffCommand(flags.dir),
-      );
+      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, ['raft log diff LOG LOG']);
     if (new Set(names).size < names.length) throw createUsageError('One log is named twice.', ['Name each log once.']);
     const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
@@ -126,7 +124,7 @@ compared at the newest revision that both have.`;
         ? []
         : ['', 'None of them would start on these files. What is missing or wrong:', ...verifyCommands];
     const { log, command, notes, isRestore } = best;
-    const action = isRestore ? `restore the state of ${log}, the newest that is whole` : `continue with ${log}`;
+    const action = isRestore ? `restore the state of ${log}, the newest that is intact` : `continue with ${log}`;
     const heading =
       newerServers.length === 0
         ? [`If most members are lost, ${action}:`]
@@ -208,9 +206,4 @@ function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {
   if (summary.conflicts > 0) return 'damaged';
   if (!isNothingCompared(summary)) return undefined;
   return summary.logs.some(({ problems }) => problems > 0) ? 'damaged' : 'answered-no';
-}
-
-async function suggestDiffCommand(dir: string | undefined): Promise<readonly string[]> {
-  const names = (await findLocalCluster(dir))?.nodes.map(({ name }) => name) ?? [];
-  return [names.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${names.join(' ')}`];
 }

@@ -1,5 +1,6 @@
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -12,9 +13,9 @@ export class LogDump extends LogCommand {
 
   static override description =
     prose`An entry is {"offset","index","term","size","kind","checksum","command","text"}, with the command in base64
-and text null if it is not UTF-8. No-ops and commands in a session also have the "time" of the leader's clock. Damage
-is {"offset","length","problem","detail"}, and is always shown. For a data directory, each also has its "segment".
-Index and term are strings, so that no reader rounds them. The command is read-only and works while a node is writing.`;
+and text null if it is not UTF-8. No-ops and commands in a session also have the "time" of the leader's clock. Damage is
+{"offset","length","problem","detail"}, and is always shown. For a data directory, each also has its "segment". Index
+and term are strings, so that no reader rounds them. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -27,7 +28,8 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
+    const log = await chooseLog(args.log, { command: 'raft log dump', flags, note: this.note });
+    const { location, writerStatus } = await this.requireLog(log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();
     const masker = this.createMasker(flags, /* isForPrograms */ true);

@@ -6,6 +6,7 @@ import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -27,9 +28,9 @@ export class LogExport extends LogCommand {
 
   static override description =
     prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damage is skipped and
-counted on standard error. The format original writes a log file for the Go program. That program treats every entry
-as committed, so only entries that are known to be committed are written; give --committed if there is no data
-directory that records it. The command is read-only and works while a node is writing.`;
+counted on standard error. The format original writes a log file for the Go program. That program treats every entry as
+committed, so only entries that are known to be committed are written; give --committed if there is no data directory
+that records it. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --output log.ndjson',
@@ -55,6 +56,7 @@ directory that records it. The command is read-only and works while a node is wr
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
+    const log = await chooseLog(args.log, { command: 'raft log export', flags, note: this.note });
     const { format, committed: committedIndex } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
@@ -66,10 +68,10 @@ directory that records it. The command is read-only and works while a node is wr
     if (outputPath === undefined && (format === 'original' || format === 'parquet'))
       requireRedirectedOutput(
         `--format ${format}`,
-        `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
+        `raft log export ${quoteShellArg(log)} --format ${format} --output FILE`,
       );
     const { location, writerStatus } = await this.requireLog(
-      args.log,
+      log,
       flags.dir,
       format === 'original' ? findNativeLog : findLog,
     );

@@ -5,6 +5,7 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -25,9 +26,9 @@ export class LogInspect extends LogCommand {
   static override summary = 'Browse the entries and the damage of a log.';
 
   static override description =
-    prose`On a terminal it takes the full screen: ? shows the keys, s the state, q quits. Otherwise it prints a table, or with
---json one object per line. Damage is always shown, even if only some entries are selected. The command is read-only
-and works while a node is writing: an unfinished write does not count as damage.`;
+    prose`On a terminal it opens a full-screen viewer: ? shows the keys, s the state, q quits. Otherwise it prints a
+table, or with --json one object per line. Damage is always shown, even if only some entries are selected. The command
+is read-only and works while a node is writing: an unfinished write does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -50,11 +51,12 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
-    if (flags.follow && (args.log === STDIO_PATH || (await getReadablePath(args.log)) !== args.log))
+    const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
+    if (flags.follow && (log === STDIO_PATH || (await getReadablePath(log)) !== log))
       throw createUsageError('--follow does not work with standard input or an archive.', [
         'raft log inspect -   # shows the whole log',
       ]);
-    const { location, writerStatus } = await this.requirePast(args.log, flags);
+    const { location, writerStatus } = await this.requirePast(log, flags);
     const selection = await resolveSelection(location, flags, this.note);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
@@ -64,7 +66,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     if (isFullScreen) {
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
-      const request = { location, writerStatus, machine, ...selectionOptions, name: args.log };
+      const request = { location, writerStatus, machine, ...selectionOptions, name: log };
       return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     }
     this.print(formatInspectHeading(getIndexName(location)));

@@ -27,15 +27,14 @@ import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 
 export class LogRepair extends BaseCommand {
-  static override summary = 'Repair a damaged log, or show what a repair would do and lose.';
+  static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
 
   static override description =
     prose`Without --apply, the command changes nothing: it shows the plan and every entry that would be lost. With
---from, it copies damaged or missing entries from the log of another node. If it cannot get them there, it truncates
-the log at the damage. Until a leader has sent the node all entries that it may have lost, it starts no elections, and
-votes as if it still had them.
-Entries that are known to be committed are never removed. The original of each changed file is kept beside
-it. The exit code is 73 if a node is using the log, and 65 if no safe repair exists.`;
+--from, it copies damaged or missing entries from the log of another node. If that log lacks them, it truncates the log
+at the damage. Until a leader has sent the node all entries that it may have lost, it starts no elections, and votes as
+if it still had them. Entries that are known to be committed are never removed. The original of each changed file is
+kept beside it. The exit code is 73 if a node is using the log, and 65 if no safe repair exists.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',

@@ -15,13 +15,13 @@ import { formatJsonLine } from '../../lib/text/json-line.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogSalvage extends BaseCommand {
-  static override summary = 'Make a backup from the damaged files of a broken etcd.';
+  static override summary = 'Build a restorable backup from corrupt etcd data.';
 
   static override description =
     prose`Reads whatever is left of the database, the log and backups, and writes a file that etcdutl snapshot restore
-accepts. Several members fill each other's holes. Each key is certain, or the report says why it is not. The report is
+accepts. Data from several members fills more gaps. The report lists each uncertain key with the reason. The report is
 OUTPUT.report.ndjson, and --json prints the same. The command never writes to its input. If a healthy member is left,
-use that instead: raft log verify says how.`;
+use that instead: raft log verify shows how.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --output rescued.db',
@@ -32,7 +32,7 @@ use that instead: raft log verify says how.`;
 
   static override args = {
     data: requiredArgument(
-      'The data directory of an etcd member, or a damaged database or backup. Name all that you have.',
+      'The data directory of an etcd member, or a damaged database or backup. Give all that you have.',
     ),
   };
 

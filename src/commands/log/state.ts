@@ -4,6 +4,7 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
@@ -30,15 +31,15 @@ import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
 
 export class LogState extends LogCommand {
-  static override summary = 'Show the state after an entry.';
+  static override summary = 'Show the keys and values as of an index or a time.';
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. --json prints {"type":"state",…} first, then one
-object per key; with --machine FILE, that first object has the whole state. Nomad's keys are its variables, named PATH
-or NAMESPACE/PATH; its jobs and tokens follow them, and are under "objects" in the first object.
-etcd's earlier states come from its database, its log and --backup; the exit code is 78 if they are not known.
-Entries after "committedThrough" are not known to be committed and could still be replaced. The
-command is read-only and works while a node is writing.`;
+object per key; with --machine FILE, that first object has the complete state. Nomad's keys are its variables, named
+PATH or NAMESPACE/PATH; its jobs and tokens follow them, and are under "objects" in the first object. etcd's earlier
+states come from its database, its log and --backup; the exit code is 78 if they are not known. Entries after
+"committedThrough" are not known to be committed and could still be replaced. The command is read-only and works while a
+node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --at 1000',
@@ -53,7 +54,7 @@ command is read-only and works while a node is writing.`;
   static override args = logArgument;
 
   static override flags = {
-    at: createIndexOrTimeFlag('Show the state after this index or at this time. By default after the last entry.'),
+    at: createIndexOrTimeFlag('Show the state after this index or at this time. Default: after the last entry.'),
     revision: integerFlag({
       description: 'Show the state of etcd at this revision.',
       min: 1,
@@ -67,7 +68,7 @@ command is read-only and works while a node is writing.`;
       exclusive: ['prefix', 'json'],
     }),
     format: Flags.option({
-      description: 'Print the objects of Kubernetes as kubectl does.',
+      description: 'Print Kubernetes objects as kubectl does.',
       options: ['yaml'] as const,
       exclusive: ['value', 'json', 'machine'],
     })(),
@@ -79,10 +80,11 @@ command is read-only and works while a node is writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
+    const log = await chooseLog(args.log, { command: 'raft log state', flags, note: this.note });
     const machine = await loadReplayMachine(flags.machine);
-    if (machine !== undefined) return await this.#printMachineState(args.log, flags, machine);
+    if (machine !== undefined) return await this.#printMachineState(log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
-    const state = await this.#readKeys(args.log, flags);
+    const state = await this.#readKeys(log, flags);
     const { index, term, objects = [], commitIndex } = state;
     const allItems = collectItems(state.items);
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags);
@@ -107,7 +109,7 @@ command is read-only and works while a node is writing.`;
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
     if (allItems.length + objects.length === 0 && state.rows?.size)
-      this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(args.log)}`);
+      this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(log)}`);
     this.warnIfSecretsShown(flags, masker);
   }
 

@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -16,17 +17,15 @@ import { createLogProgress } from '../../inspect/source/progress.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends LogCommand {
-  static override summary = 'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
+  static override summary = 'Show the top writers, the busiest keys, and what takes up space.';
 
   static override description =
-    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size, and in Nomad by message type and
-job. Bytes include the header of
-each entry. The prefix of a key ends at its first "/" or ":", and in Kubernetes after its resource. A client of etcd is a user,
-a program or node of Kubernetes, or "via" the member that took the request. The database beside the log of etcd or Vault, or a
-backup of etcd, shows what takes its space, and the command that frees it; for etcd also by resource, namespace, key and
-program. A backup of Consul, Nomad or Vault shows its
-rows by type or key prefix. The command is read-only and works while a node is
-writing.`;
+    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size, and in Nomad by message
+type and job. Bytes include the header of each entry. The prefix of a key ends at its first "/" or ":", and in
+Kubernetes after its resource. An etcd client is a user, a Kubernetes component or node, or "via" the member that
+received the request. For an etcd or Vault database, or an etcd backup, it also shows what takes up space and how to
+free it; for etcd by resource, namespace, key and program. For a Consul, Nomad or Vault backup, it counts rows by type
+or key prefix. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -51,19 +50,20 @@ writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    const file = await getReadablePath(args.log);
+    const log = await chooseLog(args.log, { command: 'raft log stats', flags, note: this.note });
+    const file = await getReadablePath(log);
     // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
     if (stateFileUsage !== undefined) {
-      const space = { ...stateFileUsage, file: args.log };
+      const space = { ...stateFileUsage, file: log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
     const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
     if (rows !== undefined) {
-      const backup = { file: args.log, index, term, groups: listGroupsBySize(rows) };
-      return this.printResult({ backup }, () => renderBackupStats(args.log, index, backup.groups));
+      const backup = { file: log, index, term, groups: listGroupsBySize(rows) };
+      return this.printResult({ backup }, () => renderBackupStats(log, index, backup.groups));
     }
-    const { location, writerStatus } = await this.requireLog(args.log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
     const masker = this.createMasker(flags, /* isForPrograms */ false);

@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
@@ -16,13 +17,13 @@ import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 const BACKUP_ADVICE = 'To look further back, add a backup from before the deletion: --backup FILE';
 
 export class LogUndelete extends LogCommand {
-  static override summary = 'List what was deleted from etcd or Kubernetes, and write a file that brings it back.';
+  static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
 
   static override description =
     prose`Reads the log, the old revisions in the database, and backups. The list omits events, leases, and objects that
-controllers create again. --output writes each chosen object as it was before its deletion began, and prints the
-kubectl commands that bring it back. Keys that you choose by name or --prefix are written for etcdctl txn. The exit code
-is 3 if there is nothing to list or write. The command changes neither the data nor the cluster.`;
+controllers recreate. --output writes each chosen object as it was before its deletion began, and prints the kubectl
+commands that restore it. Keys that you choose by name or --prefix are written for etcdctl txn. The exit code is 3 if
+there is nothing to list or write. The command changes neither the data nor the cluster.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --since 14:00',
@@ -34,7 +35,7 @@ is 3 if there is nothing to list or write. The command changes neither the data 
   static override strict = false;
 
   static override args = {
-    log: requiredArgument('A data directory of etcd, or a backup.'),
+    log: optionalArgument('An etcd data directory or backup. Default, on a terminal: the installed etcd.'),
     names: optionalArgument('Only these objects, such as deployment/api or configmaps, or these keys.'),
   };
 
@@ -60,9 +61,10 @@ is 3 if there is nothing to list or write. The command changes neither the data 
     if (output !== undefined && !isChosen && since === undefined)
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs the name of a file.');
-    const { location } = await this.requirePast(args.log, flags);
+    const log = args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', flags, note: this.note }));
+    const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);
-    if (source.system !== 'etcd') throw new RaftError('unsupported', `${args.log} is not data of etcd.`);
+    if (source.system !== 'etcd') throw new RaftError('unsupported', `${log} is not etcd data.`);
     this.note(describeTimeFlags({ since, until }));
     const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
     const { planUndelete } = await import('../../inspect/undelete/plan.ts');
@@ -75,7 +77,7 @@ is 3 if there is nothing to list or write. The command changes neither the data 
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
     const unmatched = listUnmatchedNames(selected, request.names).join(', ');
     if (unmatched !== '')
-      throw new RaftError('answered-no', `The known history of ${args.log} has no deletion of ${unmatched}.`, {
+      throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched}.`, {
         suggestions: ['Name a Kubernetes object as KIND/NAME, such as deployment/api.', BACKUP_ADVICE],
       });
     if (output === undefined || selected.length === 0) {
@@ -86,7 +88,7 @@ is 3 if there is nothing to list or write. The command changes neither the data 
       if (!this.jsonEnabled() && rows.some(({ line }) => /^[~>]/.test(line)))
         this.note('~ marks an estimated time. > means at some point after that time.');
       if (rows.length > 0) return;
-      throw new RaftError('answered-no', `The known history of ${args.log} has no such deletion.`, {
+      throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
         suggestions: [BACKUP_ADVICE],
       });
     }

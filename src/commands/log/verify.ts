@@ -1,8 +1,10 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLocalCluster, findLog, installedLogArgument, openPackedFile } from '../../cli/log/find-log.ts';
+import { findInstalledLogs, listLogs } from '../../cli/log/choose-log.ts';
+import { findLog, logArgument, openPackedFile } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -15,18 +17,18 @@ import { createLogSource } from '../../inspect/source/create-source.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { StateFileCheck } from '../../inspect/source/log-source.ts';
 import { DamagedArchiveError } from '../../inspect/source/unpack.ts';
-import { createUsageError, getExitCode } from '../../lib/errors.ts';
+import { getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogVerify extends BaseCommand {
-  static override summary = 'Check a log and report all damage.';
+  static override summary = 'Check a log, data directory or etcd backup, and report all damage.';
 
   static override description =
     prose`The exit code is 65 if a node would refuse to start with the log, otherwise 0. --json prints one object for
-each file: {"file","bytes","entries","first","last","problems","ok"}, and {"file","snapshotOf","ok"} for snapshots.
-Of etcd, Consul, Nomad and Vault, the last object says whether the server would start: {"system","ok","failure",
-"verdict","notChecked","advice"}. An intact file of a kind that is not read gives 78.
-The command is read-only and works while a node is writing: an unfinished write does not count as damage.`;
+each file: {"file","bytes","entries","first","last","problems","ok"}, and {"file","snapshotOf","ok"} for snapshots. For
+etcd, Consul, Nomad and Vault, the last object shows whether the server would start: {"system","ok","failure",
+"verdict","notChecked","advice"}. The exit code is 78 for an intact file in an unsupported format. The command is
+read-only and works while a node is writing: an unfinished write does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -34,35 +36,22 @@ The command is read-only and works while a node is writing: an unfinished write 
     '<%= config.bin %> <%= command.id %> etcd-snapshot.zip',
   ];
 
-  static override args = installedLogArgument;
+  static override args = logArgument;
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
   static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...dirFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
+    const logs = await listLogs(args.log, flags.dir);
+    const request = { command: 'raft log verify', flags, note: this.note };
     let isIntact = true;
-    for (const name of args.log === undefined ? await this.#findInstalledLogs(flags.dir) : [args.log]) {
+    for (const name of logs.length > 0 ? logs : await findInstalledLogs(request)) {
       const stateFile = await verifyStateFile(name);
       if (stateFile !== undefined) this.#printStateFileReport(stateFile);
       isIntact = (stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir))) && isIntact;
     }
     if (!isIntact) this.exit(getExitCode('damaged'));
-  }
-
-  async #findInstalledLogs(dir: string | undefined): Promise<readonly string[]> {
-    const failure = createUsageError('An argument is missing.', [
-      'Usage: raft log verify LOG',
-      'raft log verify --help   # explains its arguments and flags',
-    ]);
-    if (dir !== undefined || (await findLocalCluster(dir)) !== undefined) throw failure;
-    const { describeServer, formatVerifyCommand, requireInstalledServers } = await import(
-      '../../cli/installed-servers.ts'
-    );
-    const isJson = this.jsonEnabled();
-    const servers = requireInstalledServers({ isJson, failure, formatCommand: formatVerifyCommand });
-    for (const server of servers) this.note(`Found ${describeServer(server)}: ${formatVerifyCommand(server)}`);
-    return servers.map(({ dataDirectory }) => dataDirectory);
   }
 
   async #verifyLog(name: string, dir: string | undefined): Promise<boolean> {
