@@ -18,9 +18,8 @@ export class Bench extends BaseCommand {
   static override summary = 'Measure the throughput and latency of a cluster.';
 
   static override description =
-    prose`All requests go to the leader. The keys bench/0, bench/1 and so on stay in the store. With --rate, the
-latency of a request includes its wait for a free connection. To measure a leader on another machine, name it with
---server.`;
+    prose`All requests go to the leader. The keys bench/0, bench/1 and so on stay in the store. With --rate, the latency
+of a request includes its wait for a free connection. To measure a leader on another machine, name it with --server.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -34,7 +33,7 @@ latency of a request includes its wait for a free connection. To measure a leade
       description: `Number of concurrent requests. Default: ${DEFAULT_CONNECTIONS}.`,
       max: 1_000,
     }),
-    duration: secondsFlag({ char: 'd', description: `Default: ${DEFAULT_DURATION_MS / 1000}.` }),
+    duration: secondsFlag({ char: 'd', description: `How long to run. Default: ${DEFAULT_DURATION_MS / 1000}.` }),
     keys: countFlag({ description: `Number of keys. Default: ${DEFAULT_KEY_COUNT}.`, max: 1e9 }),
     rate: countFlag({ description: 'Requests per second. Default: as many as possible.', max: 1e6 }),
     reads: integerFlag({

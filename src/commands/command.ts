@@ -22,7 +22,7 @@ export class SendCommand extends BaseCommand {
   static override description =
     prose`The command is retried until it succeeds or the timeout expires, and is applied only once. With -, each line
 of standard input is a command. Commands are sent in batches and applied in order. If one cannot be applied, the run
-stops and names the line. All lines of a file are checked before the first is sent. Exit codes: 2 if the state machine
+stops and reports its line. All lines of a file are checked before the first is sent. Exit codes: 2 if the state machine
 refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
 
   static override examples = [

@@ -7,7 +7,7 @@ import { runWatchdog } from '../cli/lock/watchdog.ts';
 export class GuardCommand extends BaseCommand {
   static override hidden = true;
 
-  static override summary = 'End the command of a raft lock that was killed or stopped.';
+  static override summary = 'Kill the command of a raft lock that was itself killed or paused.';
 
   static override description = 'Only raft lock starts it.';
 

@@ -25,9 +25,9 @@ export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
 
   static override description =
-    prose`Waits for the lock, runs the command, and passes on signals and its exit code. The command gets RAFT_LOCK_NAME,
+    prose`Waits for the lock, runs the command, and forwards signals and its exit code. The command gets RAFT_LOCK_NAME,
 RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that is higher for each later holder. If the lock is lost or this
-process is killed, the command and all that it has started get SIGTERM, and SIGKILL before the lock can expire. The exit
+process is killed, the command and its child processes get SIGTERM, and SIGKILL before the lock can expire. The exit
 code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   static override usage = [
@@ -44,20 +44,20 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   static override strict = false;
 
-  static override args = { name: optionalArgument('The name of the lock. With --list, the beginning of names.') };
+  static override args = { name: optionalArgument('The name of the lock. With --list, a name prefix.') };
 
   static override flags = {
     try: Flags.boolean({ description: 'Do not wait if others hold the lock.', exclusive: ['wait'] }),
-    wait: longDurationFlag({ description: 'Wait at most this long. Default: for ever.' }),
+    wait: longDurationFlag({ description: 'Wait at most this long. Default: forever.' }),
     slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
     'at-most-every': leaseTtlFlag({
       description: 'Skip the command and exit with 0 if it started less than this long ago, on any host.',
       exclusive: ['slots', 'list'],
     }),
     ttl: leaseTtlFlag({
-      description: `The lock is free this long after its holder has died. Default: ${LEASE_TTL_MS / 1_000}s.`,
+      description: `The lock expires this long after its holder dies. Default: ${LEASE_TTL_MS / 1_000}s.`,
     }),
-    owner: Flags.string({ description: 'What others see as the holder. Default: HOST:PID.', helpValue: 'NAME' }),
+    owner: Flags.string({ description: 'The holder name that others see. Default: HOST:PID.', helpValue: 'NAME' }),
     list: Flags.boolean({
       description: 'Show who holds which lock, and since when.',
       exclusive: ['try', 'wait', 'slots', 'ttl', 'owner'],

@@ -10,8 +10,9 @@ export class SendQuery extends BaseCommand {
   static override summary = 'Send a query to the cluster and print the response.';
 
   static override description =
-    prose`A query changes nothing, and sees every acknowledged command. For a machine from defineMachine, give the name of
-the query and its input; the result is printed as JSON. Other machines get the text. The exit code is 2 if the query fails.`;
+    prose`A query changes nothing, and sees every acknowledged command. For a machine from defineMachine, give the name
+of the query and its input; the result is printed as JSON. Other state machines receive the text unchanged. The exit
+code is 2 if the query fails.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> size',

@@ -30,10 +30,9 @@ export class Simulate extends BaseCommand {
   static override description =
     prose`Runs the production code with simulated disks, networks and clocks. Each seed determines the size, timing and
 load of one cluster, and its faults, such as power loss, lost packets, flipped bits and membership changes. After the
-faults, a bare majority must serve, then all must recover, and the history of the clients must be linearizable.
-The same seed always gives the
-same run. The exit code is 4 if a safety property is violated, and 5 if the cluster does not recover. The output then
-shows the shortest list of faults that was found, and the command that reproduces it.`;
+faults, a bare majority must serve, then all must recover, and the history of the clients must be linearizable. The same
+seed always gives the same run. The exit code is 4 if a safety property is violated, and 5 if the cluster does not
+recover. The output then shows the shortest list of faults that was found, and the command that reproduces it.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -50,7 +49,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       default: '1..20',
     }),
     nodes: countFlag({
-      description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${DEFAULT_NODES}.`,
+      description: `Maximum number of nodes. The seed determines how many are initial members. Default: ${DEFAULT_NODES}.`,
       max: 7,
     }),
     duration: secondsFlag({
@@ -59,7 +58,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     }),
     jobs: countFlag({
       char: 'j',
-      description: 'Seeds to run in parallel. Default: the number of processors.',
+      description: 'Seeds to run in parallel. Default: the number of CPUs.',
       max: 256,
     }),
     faults: Flags.string({
@@ -72,7 +71,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       helpValue: 'FILE',
     }),
     record: recordingFileFlag({
-      description: 'Write what happens in the run of one seed to a new file, for raft top --replay.',
+      description: 'Record the run of one seed in a new file, for raft top --replay.',
     }),
   };
 

@@ -8,12 +8,12 @@ import { withBackupListing } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';
 
 export class BackupVerify extends BaseCommand {
-  static override summary = 'Read a whole backup, and compare its state with that of the nodes.';
+  static override summary = 'Verify a backup by replaying it.';
 
   static override description =
-    prose`Replays all entries, and compares the state with the hashes that the nodes have sent, and with later snapshots. It
-needs no cluster. The exit code is 65 if a file is damaged or was lost. Entries that the backup never got are listed as
-missing, but are no damage.`;
+    prose`Replays all entries, and compares the state with the hashes that the nodes reported, and with later snapshots.
+It needs no cluster. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are listed
+as missing, but do not count as damage.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 

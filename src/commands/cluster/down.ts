@@ -8,7 +8,7 @@ export class ClusterDown extends BaseCommand {
   static override summary = 'Stop all nodes of a local cluster and keep their data.';
 
   static override description =
-    prose`If raft cluster up is running in another terminal, it ends, too. The next raft cluster up continues with the data.`;
+    prose`If raft cluster up is running in another terminal, it exits too. The next raft cluster up reuses the data.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 

@@ -11,7 +11,7 @@ import { toTargetCluster } from '../../operate/target-cluster.ts';
 const RECONNECT_TIMEOUT_MS = 2_500;
 
 export class ClusterHeal extends BaseCommand {
-  static override summary = 'End a partition of a local cluster.';
+  static override summary = 'Heal a network partition of a local cluster.';
 
   static override description = prose`Also removes the network faults that raft chaos leaves behind if it is killed.`;
 

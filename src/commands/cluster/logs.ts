@@ -11,7 +11,7 @@ const DEFAULT_LINE_COUNT = 20;
 const LINES_MAX = 100_000;
 
 export class ClusterLogs extends BaseCommand {
-  static override summary = 'Show the output of the nodes of a local cluster, in the order of time.';
+  static override summary = 'Show the output of the local nodes in chronological order.';
 
   static override description =
     prose`This is what the node processes print. To see the replicated log, use raft log inspect.`;
@@ -32,7 +32,7 @@ export class ClusterLogs extends BaseCommand {
       char: 'n',
       min: 0,
       max: LINES_MAX,
-      description: `Start with the last lines of each node. Default: ${DEFAULT_LINE_COUNT}.`,
+      description: `Number of recent lines to show for each node. Default: ${DEFAULT_LINE_COUNT}.`,
       helpValue: 'LINES',
     }),
   };

@@ -16,11 +16,11 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const INTERRUPT_GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
-  static override summary = 'Restart a local cluster node by node, while writes go on.';
+  static override summary = 'Restart a local cluster one node at a time, while it keeps serving.';
 
   static override description =
-    prose`Each node stops only if raft node may-stop allows it, and the next one waits until it has caught up. The leader comes
-last. The nodes start with this program, so this also upgrades them.`;
+    prose`Each node stops only if raft node may-stop allows it, and the next one waits until it has caught up. The
+leader restarts last. The nodes start with this version of raft, so this is also a rolling upgrade.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2'];
 

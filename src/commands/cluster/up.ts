@@ -38,9 +38,9 @@ export class ClusterUp extends BaseCommand {
   static override summary = 'Start a local cluster, with one process for each node.';
 
   static override description =
-    prose`The first run creates the cluster; later runs continue with its nodes and data. The command prints the output of the nodes until
-Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the command returns, and the
-nodes keep running.`;
+    prose`The first run bootstraps the cluster; later runs reuse its nodes and data. The command prints the output of
+the nodes until Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the
+command returns, and the nodes keep running.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> -n 5',

@@ -12,8 +12,8 @@ export class ConfigAdd extends MembershipCommand {
 
   static override description =
     prose`The nodes must already be running: start them with raft node run --join URL --standby. A node copies the log
-first, and votes once it has caught up. If it cannot catch up, the members do not change. For an existing member, this
-changes the address. On a local cluster, raft cluster add also creates and starts the nodes.`;
+first, and votes once it has caught up. If it cannot catch up, the membership does not change. For an existing member,
+this changes the address. On a local cluster, raft cluster add also creates and starts the nodes.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> http://127.0.0.1:7605',
@@ -24,7 +24,7 @@ changes the address. On a local cluster, raft cluster add also creates and start
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('The URL of a node, or NODE=URL with its name or id. You can give several.'),
+    member: requiredArgument('The URL of a node, or NODE=URL with its name or ID. You can give several.'),
   };
 
   static override flags = {

@@ -9,8 +9,9 @@ export class ConfigSet extends MembershipCommand {
   static override summary = 'Replace all members of a cluster at once.';
 
   static override description =
-    prose`Name every member of the new configuration. Nodes that you do not name are removed, and stop. New voters copy the log
-before they vote. The cluster keeps serving during the change. If the change fails, the voters stay as they were.`;
+    prose`Name every member of the new configuration. Nodes that you do not name are removed, and exit. New voters copy
+the log before they vote. The cluster keeps serving during the change. If the change fails, the voters stay as they
+were.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 http://127.0.0.1:7605',
@@ -22,7 +23,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('A voter: the name or id of a known node, its URL, or NODE=URL. You can give several.'),
+    member: requiredArgument('A voter: the name or ID of a known node, its URL, or NODE=URL. You can give several.'),
   };
 
   static override flags = {

@@ -13,8 +13,8 @@ export class KvCas extends BaseCommand {
   static override summary = 'Set a key if it has the expected value (compare and set).';
 
   static override description =
-    prose`The exit code is 3 if the key has another value; nothing is changed then. With --absent, the arguments are KEY VALUE,
-and the key must not exist.`;
+    prose`The exit code is 3 if the key has a different value, and nothing changes. With --absent, the arguments are KEY
+VALUE, and the key must not exist.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting hello goodbye',

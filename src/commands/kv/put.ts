@@ -12,7 +12,8 @@ export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';
 
   static override description =
-    prose`Returns once a majority of the voters has the write on disk. Without --ttl or --keep-alive, the key stays for ever, even if it had a time before.`;
+    prose`Returns once a majority of the voters has the write on disk. Without --ttl or --keep-alive, the key never
+expires, even if it had a TTL before.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting hello',
@@ -27,9 +28,9 @@ export class KvPut extends BaseCommand {
   };
 
   static override flags = {
-    ttl: leaseTtlFlag({ description: 'Delete the key after this time. It starts again with each new leader.' }),
+    ttl: leaseTtlFlag({ description: 'Expire the key after this time. The timer restarts with each new leader.' }),
     'keep-alive': Flags.boolean({
-      description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
+      description: `Keep running and renew the key. If this process dies, the key expires after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
     }),
     ...writeFlags,
   };

@@ -10,12 +10,12 @@ import { parseTransactionInput, throwIfStdinHasTransaction, transactionFlags } f
 import { createUsageError } from '../../lib/errors.ts';
 
 export class KvTxn extends BaseCommand {
-  static override summary = 'Change several keys at once, if all conditions hold.';
+  static override summary = 'Change several keys atomically, if all conditions hold.';
 
   static override description =
-    prose`All changes take effect in one log entry, or none does. The exit code is 3 if a condition does not hold. Each flag for a
-condition or a change can be repeated. For keys that contain "=", give the transaction as JSON. Standard input
-is read only if FILE is -.`;
+    prose`All changes take effect in one log entry, or none does. The exit code is 3 if a condition does not hold. Each
+flag for a condition or a change can be repeated. For keys that contain "=", give the transaction as JSON. Standard
+input is read only if FILE is -.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> --if ann=10 --if bob=0 --put ann=7 --put bob=3',
@@ -31,7 +31,7 @@ is read only if FILE is -.`;
 
   static override flags = {
     ...transactionFlags,
-    ttl: leaseTtlFlag({ description: 'Delete the keys that it sets after this time.' }),
+    ttl: leaseTtlFlag({ description: 'Expire the keys that the transaction sets after this time.' }),
     ...requestFlags,
   };
 

@@ -15,9 +15,9 @@ export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';
 
   static override description =
-    prose`Prints each change once and in log order, even if nodes fail: its index, put or delete, the key and the value. The changes of a
-transaction have the same index. The exit
-code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the command.`;
+    prose`Prints each change once and in log order, even if nodes fail: its index, put or delete, the key and the value.
+The changes of a transaction have the same index. The exit code is 3 if the nodes no longer keep the changes since
+--from. Ctrl-C stops the command.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',

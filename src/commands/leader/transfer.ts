@@ -15,7 +15,7 @@ timeout, the current leader stays and the exit code is 69.`;
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
   static override args = {
-    node: optionalArgument('Name, id or address of the next leader. Default: the voter with the most complete log.'),
+    node: optionalArgument('Name, ID or address of the next leader. Default: the voter with the most complete log.'),
   };
 
   static override flags = requestFlags;

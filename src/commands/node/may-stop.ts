@@ -8,12 +8,12 @@ import { formatDuration } from '../../lib/text/format.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/stop-permit.ts';
 
 export class NodeMayStop extends BaseCommand {
-  static override summary = 'Ask whether the cluster keeps its majority without a node.';
+  static override summary = 'Check whether the cluster keeps its quorum without a node.';
 
   static override description =
-    prose`The exit code is 0 if the other voters that are up, complete and not reserved are a majority, and otherwise 3. With
---reserve, later questions count this node as gone, so that two people cannot both get a yes for the last node to spare.
-A reservation ends when the node has started again and caught up, or its time is over.`;
+    prose`The exit code is 0 if the other voters that are up, caught up and not reserved are a majority, and otherwise
+3. With --reserve, later checks count this node as down, so that two operators cannot both stop the last spare node. A
+reservation lasts until the node has restarted and caught up, or until it expires.`;
 
   static override usage = [
     'node may-stop NODE [--reserve TIME [--share]] [--wait TIME]',
@@ -25,7 +25,7 @@ A reservation ends when the node has started again and caught up, or its time is
     '<%= config.bin %> <%= command.id %> node2 --reserve 10m --wait 5m',
   ];
 
-  static override args = { node: requiredArgument('The name, id or address of the node.') };
+  static override args = { node: requiredArgument('The name, ID or address of the node.') };
 
   static override flags = {
     reserve: leaseTtlFlag({ description: 'Reserve the stop for this long.' }),
@@ -33,8 +33,8 @@ A reservation ends when the node has started again and caught up, or its time is
       description: 'With --reserve: go ahead even if this node is already reserved.',
       dependsOn: ['reserve'],
     }),
-    wait: longDurationFlag({ description: 'Wait this long for a yes.' }),
-    release: Flags.boolean({ description: 'End the reservation of the node.', exclusive: ['reserve', 'wait'] }),
+    wait: longDurationFlag({ description: 'Wait this long until the node may stop.' }),
+    release: Flags.boolean({ description: 'Release the reservation of the node.', exclusive: ['reserve', 'wait'] }),
     ...serverFlags,
   };
 

@@ -31,12 +31,13 @@ import { readLiveLock } from '../../raft/storage/lock.ts';
 import { NodeRun } from './run.ts';
 
 export class NodeRejoin extends MembershipCommand {
-  static override summary = 'Bring back a node that has lost data: remove it, and add it as a new member.';
+  static override summary = 'Rebuild a node that has lost data: remove it, and add it as a new member.';
 
   static override description =
-    prose`For a node whose data is damaged, gone, or restored from an older copy. Removes the node from the members, moves its
-files into a subdirectory, and adds it again: it copies the log from the other nodes, and then it votes. Give the name of a node
-of the local cluster, or --data-dir on the machine of the node. With --data-dir, the node then runs in the foreground, unless it belongs to a local cluster.`;
+    prose`For a node whose data is damaged, gone, or restored from an older copy. Removes the node from the cluster,
+moves its files into a subdirectory, and adds it again: it copies the log from the other nodes, and then it votes. Give
+the name of a node of the local cluster, or --data-dir on the machine of the node. With --data-dir, the node then runs
+in the foreground, unless it belongs to a local cluster.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',

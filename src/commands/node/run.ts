@@ -50,10 +50,10 @@ export class NodeRun extends BaseCommand {
   static override summary = 'Run one node in the foreground.';
 
   static override description =
-    prose`The data directory is created if it does not exist. It stores the flags, so a restart needs only --data-dir. SIGTERM,
-SIGINT and SIGHUP stop the node cleanly. Exit codes: 65 if the data is damaged, 73 if the directory or the port is in use, 78
-if the configuration is inconsistent. Each flag has a variable, such as RAFT_NODE_DATA_DIR for --data-dir. A flag overrides
-its variable.`;
+    prose`The data directory is created if it does not exist. It stores the flags, so a restart needs only --data-dir.
+SIGTERM, SIGINT and SIGHUP stop the node cleanly. Exit codes: 65 if the data is damaged, 73 if the directory or the port
+is in use, 78 if the configuration is inconsistent. Each flag has an environment variable, such as RAFT_NODE_DATA_DIR
+for --data-dir. A flag overrides its variable.`;
 
   static override examples = [
     { description: 'Restart a node:', command: '<%= config.bin %> <%= command.id %> --data-dir ./node1' },
@@ -76,7 +76,7 @@ its variable.`;
 
   static override flags = {
     id: Flags.custom<NodeId>({
-      description: 'Id of a new node: a whole number from 1 to 2^64-1.',
+      description: 'ID of a new node: an integer from 1 to 2^64-1.',
       helpValue: 'ID',
       parse: async (text) => requireNodeId(text),
     })(),
@@ -88,7 +88,7 @@ its variable.`;
     })(),
     'identity-from-hostname': Flags.boolean({
       description:
-        'Take the name and id from the host name: raft-0 is node 1. Replaces {hostname} and {id} in --advertise and --tls.',
+        'Take the name and ID from the host name: raft-0 is node 1. Replaces {hostname} and {id} in --advertise and --tls.',
       exclusive: ['id'],
     }),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
@@ -129,7 +129,7 @@ its variable.`;
     }),
     tls: createTlsFlag('Certificate of the node. All connections are encrypted, and clients need a certificate too.'),
     'accept-plain': Flags.boolean({
-      description: 'With --tls: also serve connections without TLS, while a cluster is moved to TLS.',
+      description: 'With --tls: also serve connections without TLS, while a cluster migrates to TLS.',
       dependsOn: ['tls'],
     }),
     insecure: Flags.boolean({
@@ -141,7 +141,7 @@ its variable.`;
       'State machine: kv, the key-value store (default); echo, for tests; or the file of your own, which every start needs.',
     ),
     'cluster-id': Flags.custom<string>({
-      description: 'Id of a new cluster. Default: derived from the members.',
+      description: 'ID of a new cluster. Default: derived from the members.',
       helpValue: 'ID',
       parse: async (text) => checkClusterId(text),
     })(),
@@ -158,8 +158,7 @@ its variable.`;
       helpValue: 'MS',
     }),
     'keep-damaged': Flags.boolean({
-      description:
-        'If the data is damaged, end with exit code 65. By default, the node copies it again from the others.',
+      description: 'If the data is damaged, exit with code 65. By default, the node copies it again from the others.',
     }),
     'no-quick-http': Flags.boolean({
       description: 'Serve every request with node:http. By default, a faster path serves simple requests.',
@@ -168,12 +167,12 @@ its variable.`;
       description: 'Refuse an empty data directory, because the node has run before and would have lost its data.',
     }),
     // Set by `raft cluster up` in the foreground, which is then the node's supervisor.
-    supervised: Flags.boolean({ hidden: true, description: 'Ignore SIGINT, and stop when standard input ends.' }),
+    supervised: Flags.boolean({ hidden: true, description: 'Ignore SIGINT, and stop when standard input closes.' }),
     'output-file': Flags.string({
       hidden: true,
       description: 'The file that standard output goes to. The node limits its size.',
     }),
-    'network-file': Flags.string({ hidden: true, description: 'A file with faults of the network, for tests.' }),
+    'network-file': Flags.string({ hidden: true, description: 'A file of network faults, for tests.' }),
   };
 
   /** Does nothing: a node keeps running when its output is closed. */

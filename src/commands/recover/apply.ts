@@ -21,13 +21,12 @@ import { recoverNode } from '../../operate/recovery/recover-node.ts';
 import { hasCommittedConflict, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 
 export class RecoverApply extends BaseCommand {
-  static override summary = 'Start a new cluster from the best surviving node.';
+  static override summary = 'Bootstrap a new cluster from the best surviving node.';
 
   static override description =
-    prose`Only for a cluster that has permanently lost a majority. To see what would be lost, use raft recover plan.
-The best node becomes the only member of a new cluster, with everything in its log. On a local cluster, the others
-join it again without their data. All old data is kept in subdirectories. Nodes of the old cluster that come back are
-refused.`;
+    prose`Only for a cluster that has permanently lost a majority. To see what would be lost, use raft recover plan. The
+best node becomes the only member of a new cluster, with everything in its log. On a local cluster, the others join it
+again without their data. All old data is kept in subdirectories. Nodes of the old cluster are rejected if they return.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

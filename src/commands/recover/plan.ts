@@ -10,7 +10,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 
 export class RecoverPlan extends BaseCommand {
-  static override summary = 'Show what survives the loss of a majority, and which node to start from.';
+  static override summary = 'Show what survived the loss of a quorum, and which node to recover from.';
 
   static override description =
     prose`Compares the data directories of the surviving nodes, or copies of them from other machines. Shows which one

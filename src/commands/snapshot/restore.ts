@@ -34,16 +34,16 @@ import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
 export class SnapshotRestore extends BaseCommand {
-  static override summary = 'Restore a snapshot or a backup: as a new cluster, or some keys into a running one.';
+  static override summary = 'Restore a snapshot or backup as a new cluster, or roll back keys in a running one.';
 
   static override description =
-    prose`With --peers and --output, it creates one data directory for each member. Copy each to its machine, and start the nodes. The new cluster has an id of
-its own, so nodes of the old one are refused, even if they still run. For a cluster on this machine, use
-<%= config.bin %> cluster up --restore.
+    prose`With --peers and --output, it creates one data directory for each member. Copy each to its machine, and start
+the nodes. The new cluster has a new ID, so it rejects nodes of the old one, even if they still run. For a cluster on
+this machine, use <%= config.bin %> cluster up --restore.
 
-With --prefix and --to, it shows how these keys differ, and makes them as they were: it also deletes newer ones. This is one
-transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone. An
-empty prefix and the backup of another cluster get a warning with the number of keys to delete.`;
+With --prefix and --to, it shows how these keys differ, and rolls them back, which also deletes newer keys. This is one
+transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone. With
+an empty prefix or a backup of another cluster, a warning shows how many keys are deleted.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> backup.snapshot --output ./restored ' +
@@ -66,7 +66,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       exclusive: ['to'],
     }),
     ...pointInTimeFlags,
-    machine: createMachineFlag('The file of your own state machine, which a state between two snapshots needs.'),
+    machine: createMachineFlag('The file of your own state machine. Needed to restore a state between two snapshots.'),
     prefix: Flags.string({ description: 'Restore the keys with this prefix.', helpValue: 'PREFIX', dependsOn: ['to'] }),
     to: Flags.string({
       description: 'The running cluster: its directory, or addresses of nodes.',

@@ -20,10 +20,10 @@ export class TlsIssue extends BaseCommand {
   static override summary = 'Issue a certificate or a token for a node, a person or a program.';
 
   static override description =
-    prose`Writes one file, with the private key, the certificate and the authority. Copy it to its owner, who passes it with --tls or
-RAFT_TLS. Roles: read; write, which may also read; admin, which may also change members and the leader. The log records the
-name with each write. A token is for clients that cannot use a certificate: they send it in the header
-"Authorization: Bearer TOKEN".`;
+    prose`Writes one file, with the private key, the certificate and the authority. Copy it to its owner, who passes it
+with --tls or RAFT_TLS. Roles: read; write, which may also read; admin, which may also change members and the leader.
+The log records the name with each write. A token is for clients that cannot use a certificate: they send it in the
+header "Authorization: Bearer TOKEN".`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> --node 1 --host node1.example.com,10.0.0.1',
@@ -36,7 +36,7 @@ name with each write. A token is for clients that cannot use a certificate: they
   static override flags = {
     role: Flags.option({ options: CLIENT_ROLES, description: 'What the owner may do.', exclusive: ['node'] })(),
     node: Flags.custom<NodeId>({
-      description: 'Id of a node, instead of a NAME.',
+      description: 'ID of a node, instead of a NAME.',
       helpValue: 'ID',
       parse: async (text) => requireNodeId(text),
     })(),

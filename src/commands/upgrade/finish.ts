@@ -4,10 +4,10 @@ import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class UpgradeFinish extends BaseCommand {
-  static override summary = 'Turn on the features of a new version, after all nodes were upgraded.';
+  static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
 
   static override description =
-    prose`Before this command, you can still return to the old version. Afterwards you cannot, because older versions
+    prose`Before this command, you can still roll back to the old version. Afterwards you cannot, because older versions
 cannot read the data. If the new version has such features, every member must run it; otherwise the exit code is 78.`;
 
   static override examples = [
