@@ -2,7 +2,7 @@
 export const ROOT_HELP = `Run Raft clusters. Inspect and rescue those of etcd, Consul, Nomad and Vault.
 
 EXAMPLES
-  raft cluster up -n 5              # start five nodes on this machine
+  raft cluster up -n 5              # start five local nodes (-d: background)
   raft kv put greeting hello        # write a key to them
   raft log undelete /var/lib/etcd   # list what was deleted from etcd
 
@@ -37,14 +37,16 @@ INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
 
 RESCUE ETCD
   log undelete                Recover deleted keys or Kubernetes objects
-  log salvage                 Build a restorable backup from corrupt etcd data
+  log salvage DIR -o FILE     Build a restorable backup from corrupt etcd data
   status DIR...               Choose the member to recover from if all are down
 
 BACK UP AND REPAIR (clusters that raft runs)
   snapshot save|inspect       Save a one-time backup to a file, or check one
   backup DIR                  Back up continuously, for point-in-time recovery
   backup list|verify DIR      Show the restorable times, or test the backup
-  snapshot restore            Restore a snapshot or backup, or some of its keys
+  cluster up --restore FILE   Start a local cluster from a snapshot or backup
+  snapshot restore FILE       Restore it for other hosts (--peers, --output),
+    --prefix P --to DIR|URL   or copy only some keys into a running cluster
   log repair                  Repair the damaged log of a stopped node
   node rejoin                 Rebuild a node that has lost its data
   recover plan|apply          Recover a cluster that has lost its quorum
