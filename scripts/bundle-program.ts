@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
+import { fasterInk } from './bundle-ink.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
 
@@ -44,7 +45,7 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     external: ['typescript', 'ts-node', 'tsx', './devtools.js'],
     metafile: true,
     logLevel: 'warning',
-    plugins: [fileCompletion, ...plugins],
+    plugins: [fileCompletion, fasterInk, ...plugins],
   });
   return metafile;
 }
