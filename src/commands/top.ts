@@ -90,7 +90,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   /** Prints only the first overview; with `--json` and without `--once`, prints every overview. */
   async #printOverviews(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
-    const { formatTopText } = await import('../cli/tui/top/top-view.ts');
+    const { formatTopText } = await import('../cli/tui/top/top-text.ts');
     for await (const overview of overviews) {
       await this.writeResult(overview, () =>
         formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS }),
@@ -118,7 +118,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       if ((await playRecording(recording)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
       return;
     }
-    const { formatTopText } = await import('../cli/tui/top/top-view.ts');
+    const { formatTopText } = await import('../cli/tui/top/top-text.ts');
     for (const overview of recording.overviews)
       await this.writeResult(
         overview,

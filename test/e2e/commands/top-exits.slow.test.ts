@@ -14,7 +14,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 describe('raft top', () => {
   it('restores the terminal when it is terminated', async () => {
     const terminal = topOf(cluster, { ...SMALL, env: { NO_COLOR: '1' } }, '--read-only');
-    const text = await terminal.shows(/^Writes are accepted\./m);
+    const text = await terminal.shows(/^│ Writes are accepted\./m);
     expect(text).not.toMatch(/S stop|K kill/);
 
     terminal.signal('SIGTERM');
@@ -24,7 +24,7 @@ describe('raft top', () => {
 
   it('ends when its terminal is closed under the log of a node, even if it ignores SIGHUP', async () => {
     const terminal = topOf(cluster, { ...SMALL, isHangupIgnored: true });
-    await terminal.shows(/^Writes are accepted\./m);
+    await terminal.shows(/^│ Writes are accepted\./m);
     terminal.type('i');
     await terminal.shows(/^row 1 of /m);
 
@@ -48,9 +48,9 @@ describe('raft top', () => {
     const change = cluster.start('config', 'promote', 'node4');
     const terminal = topOf(cluster, SMALL);
 
-    await terminal.shows(/^! The membership change cannot finish: it waits for node4, which is paused\./m);
-    expect(terminal.text).toMatch(/^ +raft cluster resume node4 /m);
-    expect(terminal.text).toMatch(/^Changing members \(catching-up\)\. Waiting for node4\./m);
+    await terminal.shows(/^│ ! The membership change cannot finish: it waits for node4, which is paused\./m);
+    expect(terminal.text).toMatch(/^│ {2,}raft cluster resume node4 /m);
+    expect(terminal.text).toMatch(/^╰ Changing members \(catching-up\)\. Waiting for node4\./m);
     await cluster.do('cluster resume node4');
 
     await terminal.shows((text) => !text.includes('Changing members'));
@@ -62,12 +62,12 @@ describe('raft top', () => {
 
   it('explains a lost majority', async () => {
     const terminal = topOf(cluster, SMALL);
-    await terminal.shows(/^Writes are accepted\./m);
+    await terminal.shows(/^│ Writes are accepted\./m);
 
     expect((await cluster.run('cluster', 'kill', 'node2', 'node3')).code).toBe(0);
 
-    await terminal.shows(/^Writes are not possible: no leader\./m);
-    await terminal.shows(/^! Writes are not possible: node2 and node3 are down/m);
+    await terminal.shows(/^│ Writes are not possible: no leader\./m);
+    await terminal.shows(/^│ ! Writes are not possible: node2 and node3 are down/m);
     terminal.type('q');
     expect((await terminal.left()).code).toBe(0);
   });

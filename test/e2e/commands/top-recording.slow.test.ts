@@ -29,7 +29,7 @@ it('raft top records a cluster until Ctrl-C, plays the file, and makes a page of
   const terminal = new PtyTerminal(['top', '--replay', file], SMALL);
   onTestFinished(() => terminal.close());
   await terminal.shows(/stopped {2}Space/);
-  expect(terminal.text).toMatch(/^Writes are accepted\./m);
+  expect(terminal.text).toMatch(/^│ Writes are accepted\./m);
   terminal.type('q');
   expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
 });

@@ -12,27 +12,27 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** The row of a node, from its first column on. */
-const row = (node: string, role: string) => new RegExp(`^[ >] ${node} +${role} `, 'm');
+const row = (node: string, role: string) => new RegExp(`^│ [ >] ${node} +${role} `, 'm');
 
 describe('raft top on a terminal', () => {
   it('shows a healthy cluster, adapts to a new size, and restores the terminal at q', async () => {
     const terminal = topOf(cluster, SMALL);
-    const text = await terminal.shows(/^Writes are accepted\. 1 of 3 nodes can fail\./m);
-    expect(text).toMatch(/^Leader: node[123] for /m);
-    expect(text.match(/^[ >] node[123] +(leader|follower) /gm)).toHaveLength(3);
-    expect(text).toMatch(/^ {2}writes\/s /m);
+    const text = await terminal.shows(/^│ Writes are accepted\. 1 of 3 nodes can fail\./m);
+    expect(text).toMatch(/ Leader: node[123] for /m);
+    expect(text.match(/^│ [ >] node[123] +(★ LEADER|follower) /gm)).toHaveLength(3);
+    expect(text).toMatch(/^│ {3}writes .*\/s /m);
 
     terminal.resize(200, 60);
     await terminal.shows(/last contact/);
     terminal.resize(40, 10);
-    await terminal.shows((shown) => !shown.includes('last contact') && row('node1', '\\w+').test(shown));
+    await terminal.shows((shown) => !shown.includes('last contact') && row('node1', '\\S+').test(shown));
 
     terminal.resize(80, 24);
-    await terminal.shows(/^Writes are accepted/m);
+    await terminal.shows(/^│ Writes are accepted/m);
     terminal.type('i');
     await terminal.shows(/^node1 .*entr/m);
     terminal.type('q');
-    await terminal.shows(/^Writes are accepted/m);
+    await terminal.shows(/^│ Writes are accepted/m);
     terminal.type('q');
 
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
@@ -41,21 +41,21 @@ describe('raft top on a terminal', () => {
   it('kills and restarts the leader, and names it as the cause', async () => {
     const { name } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
     const terminal = topOf(cluster, SMALL);
-    await terminal.shows(row(name, 'leader'));
+    await terminal.shows(row(name, '★ LEADER'));
     const presses = Number(name.slice('node'.length)) - 1;
     terminal.type('j'.repeat(presses));
-    await terminal.shows(new RegExp(`^> ${name} `, 'm'));
+    await terminal.shows(new RegExp(`^│ > ${name} `, 'm'));
 
     terminal.type('K');
     await terminal.shows(new RegExp(`Kill ${name}\\?`));
     terminal.type('y');
-    await terminal.shows(new RegExp(`^! ${name}, the previous leader, is down\\.`, 'm'));
-    await terminal.shows(/^Writes are accepted\. The next failure may stop writes\./m);
-    expect(terminal.text).toMatch(new RegExp(`^ +raft cluster start ${name}`, 'm'));
+    await terminal.shows(new RegExp(`^│ ! ${name}, the previous leader, is down\\.`, 'm'));
+    await terminal.shows(/^│ Writes are accepted\. The next failure may stop writes\./m);
+    expect(terminal.text).toMatch(new RegExp(`^│  +raft cluster start ${name}`, 'm'));
     terminal.type('R');
     await terminal.shows(new RegExp(`Start ${name}\\?`));
     terminal.type('y');
-    await terminal.shows(/^Writes are accepted\. 1 of 3 nodes can fail\./m);
+    await terminal.shows(/^│ Writes are accepted\. 1 of 3 nodes can fail\./m);
     terminal.type('\u0003');
 
     expect(await terminal.left()).toMatchObject({ code: 130, ...RESTORED });

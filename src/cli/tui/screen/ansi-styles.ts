@@ -35,6 +35,9 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   size: [ORANGE],
   kind: [BLUE],
   healthy: [BOLD, GREEN],
+  // White on blue.
+  leader: [BOLD, createForegroundCode(231), ['48;5;62', '49']],
+  key: [BOLD, BLUE],
   removed: [RED],
   added: [GREEN],
 };

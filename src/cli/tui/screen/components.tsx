@@ -2,6 +2,7 @@
 
 import { Box, type BoxProps, type DOMElement, measureElement, Transform } from 'ink';
 import { type ReactNode, useLayoutEffect, useRef, useState } from 'react';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { BORDER_COLOURS, toAnsiText } from './ansi-styles.ts';
 import {
   isTooSmall,
@@ -38,7 +39,7 @@ export function Screen({ size, status, statusRight = [], children }: ScreenProps
         <Rows flexGrow={1} height={1}>
           {[status]}
         </Rows>
-        <Label text={statusRight} />
+        {statusRight.length > 0 && <Rows width={measureLine(statusRight)}>{[statusRight]}</Rows>}
       </Box>
     </Box>
   );
@@ -56,20 +57,28 @@ interface PanelProps extends BoxProps {
 /** A titled frame, which takes 2 rows and 4 columns. Without `height` or `width`, it shares the space that is left. */
 export function Panel({ title, titleRight, footer, tone = 'dim', children, ...box }: PanelProps): ReactNode {
   const isFixed = box.height !== undefined || box.width !== undefined;
+  const share = isFixed ? { flexShrink: 0 } : { flexGrow: 1, flexBasis: 0 };
+  // One `Rows` covers the top and bottom border too, because the time of a frame grows with the number of boxes.
+  const renderInside = ({ columns, rows }: TerminalSize): readonly Line[] => {
+    const size = { columns: columns - 2, rows: Math.max(0, rows - 2) };
+    const body = typeof children === 'function' ? children(size) : children;
+    const right = addMargins(titleRight, columns);
+    const left = addMargins(title, columns - measureLine(right));
+    const rule = span('─'.repeat(Math.max(0, columns - measureLine([...left, ...right]))), tone);
+    return [
+      [...left, rule, ...right],
+      ...Array.from({ length: size.rows }, (_, i) => [
+        span(' '),
+        ...truncateLine(escapeSpans(body[i] ?? []), size.columns),
+      ]),
+      addMargins(footer, columns),
+    ];
+  };
   return (
-    <Box flexDirection="column" {...(isFixed ? { flexShrink: 0 } : { flexGrow: 1, flexBasis: 0 })} {...box}>
-      <Box flexGrow={1} paddingX={1} borderStyle="round" borderColor={BORDER_COLOURS[tone]}>
-        <Rows flexGrow={1}>{children}</Rows>
-      </Box>
-      <Box position="absolute" width="100%" height="100%" paddingX={1} flexDirection="column">
-        <Box flexGrow={1} justifyContent="space-between">
-          <Label text={addMargins(title)} flexShrink={1} />
-          <Label text={addMargins(titleRight)} />
-        </Box>
-        <Box>
-          <Label text={addMargins(footer)} flexShrink={1} />
-        </Box>
-      </Box>
+    <Box borderStyle="round" borderColor={BORDER_COLOURS[tone]} {...share} {...box}>
+      <Rows flexGrow={1} marginY={-1}>
+        {renderInside}
+      </Rows>
     </Box>
   );
 }
@@ -98,10 +107,12 @@ interface PageProps extends Pick<PanelProps, 'title'> {
   readonly top: number;
   /** Replaces the key hints. */
   readonly status?: Line | undefined;
+  /** A dialog to show above the text. */
+  readonly children?: ReactNode;
 }
 
 /** A screen with one scrolling text, such as the help. */
-export function Page({ title, page: { lines, legend, keyHints }, size, top, status }: PageProps): ReactNode {
+export function Page({ title, page: { lines, legend, keyHints }, size, top, status, children }: PageProps): ReactNode {
   const shown = lines.slice(top, top + measurePage(size).rows);
   const fits = shown.length === lines.length;
   const position = fits ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
@@ -110,6 +121,7 @@ export function Page({ title, page: { lines, legend, keyHints }, size, top, stat
       <Panel title={title} titleRight={line(position, 'dim')} footer={legend.flat()}>
         {shown}
       </Panel>
+      {children}
     </Screen>
   );
 }
@@ -126,23 +138,22 @@ export function Rows({ children, ...box }: BoxProps & { readonly children: Conte
   return (
     <Box ref={ref} flexShrink={0} height={isPrepared && !box.flexGrow ? children.length : undefined} {...box}>
       <Box position="absolute">
-        <Transform transform={(_, i) => toAnsiText(truncateLine(lines[i] ?? [], width))}>
-          {lines.map(() => ' ').join('\n')}
-        </Transform>
+        <Box position="absolute">
+          <Transform transform={(_, i) => toAnsiText(truncateLine(escapeSpans(lines[i] ?? []), width))}>
+            {lines.map(() => ' ').join('\n')}
+          </Transform>
+        </Box>
       </Box>
     </Box>
   );
 }
 
-function Label({ text, ...box }: BoxProps & { readonly text: Line }): ReactNode {
-  if (text.length === 0) return <Box height={1} />;
-  return (
-    <Rows width={measureLine(text)} {...box}>
-      {[text]}
-    </Rows>
-  );
+function addMargins(text: Line | undefined, columns: number): Line {
+  const fitting = truncateLine(escapeSpans(text ?? []), columns - 2);
+  return measureLine(fitting) === 0 ? [] : [span(' '), ...fitting, span(' ')];
 }
 
-function addMargins(text: Line = []): Line {
-  return measureLine(text) === 0 ? [] : [span(' '), ...text, span(' ')];
+/** Escapes control characters, so that text from a node or a log cannot move the cursor. */
+function escapeSpans(spans: Line): Line {
+  return spans.map(({ text, style }) => span(escapeControlCharacters(text), style));
 }

@@ -21,6 +21,8 @@ export type Style =
   | 'size'
   | 'kind'
   | 'healthy'
+  | 'leader'
+  | 'key'
   | 'removed'
   | 'added';
 

@@ -14,52 +14,43 @@ import {
 import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
-import { type Line, line, span, wrapSpans, wrapToLines } from '../screen/line.ts';
+import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
+import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 
-/** The space available for the sections above the node table. */
-export interface HeaderLayout {
-  readonly columns: number;
-  /** The height of the whole screen. */
-  readonly rows: number;
-  /** Whether the screen is so short that each line above the table pushes a node out of view. */
-  readonly isShortScreen: boolean;
-}
-
-/** Renders the name of the monitored system, such as etcd. `system` is undefined for this program's clusters. */
-export function renderSystemTitle({ system }: ClusterOverview, { isShortScreen }: HeaderLayout): readonly Line[] {
-  return system === undefined || isShortScreen ? [] : [line(system.title, 'bold')];
-}
-
-export function renderHealthSummary(
-  overview: ClusterOverview,
-  { columns, isShortScreen }: HeaderLayout,
-): readonly Line[] {
+/** Renders whether writes are possible, as one span per sentence. */
+export function renderWriteStatus(overview: ClusterOverview): Line {
   const { canWrite, leader, toleratedFailures } = overview;
-  if (canWrite) {
-    const health = [
-      span('Writes are accepted.', 'healthy'),
-      span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain'),
-    ];
-    if (isShortScreen) return wrapSpans([...health, span(describeLeader(overview, 'short'))], columns, ' ');
-    return [...wrapSpans(health, columns, ' '), line(describeLeader(overview))];
-  }
-  const isAvailabilityUnknown = overview.writes === 'unknown';
+  const tolerance = span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain');
+  if (canWrite) return [span('Writes are accepted.', 'healthy'), tolerance];
+  if (overview.writes === 'unknown') return line(describeWriteAvailability(overview), 'note');
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
-  const writeStatusLine = isAvailabilityUnknown
-    ? line(describeWriteAvailability(overview), 'note')
-    : line(`Writes are not possible: ${reason}.`, 'fatal');
-  if (isShortScreen) return [writeStatusLine];
-  return [writeStatusLine, line(leader === null ? describeQuorum(overview) : describeLeader(overview))];
+  return line(`Writes are not possible: ${reason}.`, 'fatal');
 }
 
-function describeLeader(overview: ClusterOverview, verbosity: 'short' | 'long' = 'long'): string {
-  const { leader, leaderForMs, atMs } = overview;
+/** Names the leader, or else says whether one can be elected. */
+export function describeLeader(overview: ClusterOverview): string {
+  const { leader, leaderForMs, atMs, canWrite } = overview;
+  if (leader === null && !canWrite) return describeQuorum(overview);
   const name = leader === null ? 'none' : getNodeLabelById(overview, leader);
-  if (leaderForMs === null || verbosity === 'short') return `Leader: ${name}`;
+  if (leaderForMs === null) return `Leader: ${name}`;
   return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
+}
+
+/** Renders a dot for each voter, the state of the leader's log, and the latest event. */
+export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview): readonly Line[] {
+  const voters = nodes.filter(isVoter);
+  const dots = voters.map(({ state }) => (state === 'running' ? span('● ', 'healthy') : span('○ ', 'fatal')));
+  const logs = nodes
+    .filter(({ id, commitIndex }) => id === leader && commitIndex !== null)
+    .map(({ term, commitIndex }) => line(`term ${term}, committed up to index ${commitIndex}`));
+  return [
+    ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots]]),
+    ...logs.map((text) => [span('log     ', 'dim'), ...text]),
+    ...renderClusterEvents(events.slice(0, 1), { atMs }).map((text) => [span('latest  ', 'dim'), ...text]),
+  ];
 }
 
 function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): string {
@@ -75,29 +66,23 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
 
-/** Renders the problems with their suggestions. If they exceed a quarter of the screen, renders only the first. */
-export function renderProblemSummary(
+/** Renders the problems that fit; if not all do, only the first has a command. `moreHint` tells what is left out. */
+export function fitProblems(
   overview: ClusterOverview,
-  { columns, rows, isShortScreen }: HeaderLayout,
-): readonly Line[] {
+  { columns, rows }: TerminalSize,
+): { readonly lines: readonly Line[]; readonly moreHint: Line } {
   const problems = mergeBusyMachines(overview);
-  const [first] = problems;
-  const hiddenCount = countHiddenProblems(overview, { columns, rows });
-  if (first === undefined || hiddenCount === undefined) return renderAllProblems(problems, columns);
-  const briefProblem = { ...first, suggestions: first.suggestions.slice(0, 1) };
-  // On a short screen, truncate the message instead of wrapping it.
-  if (isShortScreen) return renderProblem(briefProblem, Number.POSITIVE_INFINITY);
-  const moreHint = `${INDENT}${pluralize(hiddenCount, 'more problem')}: press !`;
-  return [...renderProblem(briefProblem, columns), ...(hiddenCount === 0 ? [] : [line(moreHint, 'dim')])];
-}
-
-/** Returns how many problems are hidden if only the first is shown (possibly 0), or undefined if all fit. */
-export function countHiddenProblems(
-  overview: ClusterOverview,
-  { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
-): number | undefined {
-  const problems = mergeBusyMachines(overview);
-  return renderAllProblems(problems, columns).length <= rows / 4 ? undefined : problems.length - 1;
+  const all = renderAllProblems(problems, columns);
+  if (all.length <= rows) return { lines: all, moreHint: [] };
+  const brief = problems.map((problem, i) => ({
+    ...problem,
+    suggestions: problem.suggestions.slice(0, i === 0 ? 1 : 0),
+  }));
+  let count = brief.length;
+  while (count > 1 && renderAllProblems(brief.slice(0, count), columns).length > rows) count--;
+  const hidden = count === problems.length ? 'details' : pluralize(problems.length - count, 'more problem');
+  const lines = renderAllProblems(brief.slice(0, count), columns).slice(0, rows);
+  return { lines, moreHint: line(`${hidden}: press !`, 'note') };
 }
 
 /** Renders all problems, root cause first. */
@@ -109,22 +94,18 @@ export function renderAllProblems(problems: readonly Problem[], columns: number)
 function renderProblem({ message, suggestions }: Problem, columns: number): readonly Line[] {
   const messageLines = wrapParagraph(message, columns - INDENT.length);
   return [
-    ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'note')]),
+    ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
     ...suggestions
       // A suggestion that starts in lowercase is a shell command. Others are sentences.
       .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand(text, columns - 2 * INDENT.length) : text))
-      .map((text) => line(`${INDENT}${INDENT}${text}`, 'bold')),
+      .map((text) => line(`${INDENT}${INDENT}${text}`, 'dim')),
   ];
 }
 
-/** Renders a membership change. Omitted on a short screen with problems, since the node table shows the change too. */
-export function renderMembershipChange(
-  overview: ClusterOverview,
-  { columns, isShortScreen }: HeaderLayout,
-): readonly Line[] {
-  const { configuration, nodes, problems } = overview;
-  if (configuration === null || configuration.phase === 'stable') return [];
-  if (isShortScreen && problems.length > 0) return [];
+/** Returns an empty text if the members are not changing. */
+export function describeMembershipChange(overview: ClusterOverview): string {
+  const { configuration, nodes } = overview;
+  if (configuration === null || configuration.phase === 'stable') return '';
   const memberChanges = nodes.flatMap((node) => {
     // `part` is the node's voting status: voter, learner, joining or leaving.
     if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
@@ -133,16 +114,11 @@ export function renderMembershipChange(
   const awaitedNames = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
   const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
-  const text = `Changing members (${configuration.phase})${details}.${waitingText}`;
-  return wrapToLines(text, isShortScreen ? Number.POSITIVE_INFINITY : columns, 'note');
+  return `Changing members (${configuration.phase})${details}.${waitingText}`;
 }
 
-/** Renders the node versions during an upgrade. Omitted on a short screen, to leave room for the nodes. */
-export function renderUpgradeStatus(
-  overview: ClusterOverview,
-  { columns, isShortScreen }: HeaderLayout,
-): readonly Line[] {
-  if (isShortScreen) return [];
+/** Renders the node versions during an upgrade, and the notes on the monitored system. */
+export function renderUpgradeStatus(overview: ClusterOverview, columns: number): readonly Line[] {
   const notes = [...(isUpgrading(overview) ? describeUpgrade(overview) : []), ...(overview.system?.notes ?? [])];
   return notes.flatMap((text) => wrapToLines(text, columns, 'note'));
 }
@@ -159,4 +135,25 @@ export function renderClusterEvents(
     span(`${node}${' '.repeat(nameWidth - measureText(node))}  `),
     span(message),
   ]);
+}
+
+export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
+  if (locks === undefined || rows < 1) return [];
+  const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>
+    `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
+  const formatLockName = (name: string) => {
+    // `raft node may-stop` reserves the right to stop a node by taking a specially named lock.
+    const reservedNode = parseReservationName(name);
+    return reservedNode === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reservedNode.id)}`;
+  };
+  // `locks.first` lists only the first few locks. If some are not shown, the last row gives the total.
+  const lines = locks.first
+    .slice(0, locks.count > rows ? rows - 1 : rows)
+    .map((lock) => [
+      span('Lock '),
+      span(formatLockName(lock.name), 'bold'),
+      span(`: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
+    ]);
+  const totalLine = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  return lines.length === locks.count ? lines : [...lines, totalLine];
 }

@@ -4,7 +4,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
-import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
@@ -32,9 +32,8 @@ export function renderNodeDetail(
   const name = getNodeLabel(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
   const events = overview.events.filter((event) => event.node === name);
-  const title: Line = [span(name, 'bold'), span(`  ${formatNodeRole(node, overview.leader)}`)];
   const sections = [
-    [title, ...renderOutage(node, overview, columns, output)],
+    renderOutage(node, overview, columns, output),
     renderAllProblems(problems, columns),
     renderFields(node, columns),
     renderClusterEvents(events, overview),
@@ -78,7 +77,7 @@ function inferExitReason(output: readonly string[]): string {
   return `it was stopped: ${reason}`;
 }
 
-function renderFields(node: NodeOverview, columns: number): readonly Line[] {
+export function renderFields(node: NodeOverview, columns: number): readonly Line[] {
   // Most values are unknown for a node that is not running, so leave those fields out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const metrics = listMetrics(node).filter(isShown).map(renderField);

@@ -3,13 +3,15 @@
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
-import { fitLine, highlightSelected, type Line, type Span, type Style, span } from '../screen/line.ts';
+import { fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 
 interface Column {
   /** 1 is the most important. A narrow screen drops the columns with the largest numbers first. */
   readonly priority: number;
   readonly title: string;
+  /** Replaces `title` on the full screen. The plain text keeps its titles, because scripts may read them. */
+  readonly screenTitle?: string;
   /** Wide enough for the longest value, so that the layout does not shift when values change. */
   readonly widthMin: number;
   readonly format: (node: NodeOverview) => string;
@@ -26,7 +28,13 @@ const COLUMNS: readonly Column[] = [
     format: ({ lagMs }) => formatDuration(lagMs, 'compact'),
     problemCodes: ['node-behind'],
   },
-  { priority: 5, title: 'entries', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
+  {
+    priority: 5,
+    title: 'entries',
+    screenTitle: 'behind',
+    widthMin: 7,
+    format: ({ lagEntries }) => formatCount(lagEntries),
+  },
   {
     priority: 2,
     title: 'disk p99',
@@ -44,6 +52,7 @@ const COLUMNS: readonly Column[] = [
   {
     priority: 4,
     title: 'event loop',
+    screenTitle: 'loop',
     widthMin: 6,
     format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
     problemCodes: ['starved'],
@@ -69,6 +78,7 @@ const COLUMN_GAP = '  ';
 const MARKER_WIDTH = 2;
 const ROLE_WIDTH = 'candidate'.length;
 
+/** Without `selectedUrl`, renders the table of the plain text output. */
 export function renderNodeTable(
   nodes: readonly NodeOverview[],
   overview: ClusterOverview,
@@ -77,31 +87,35 @@ export function renderNodeTable(
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
-  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH);
+  const isScreen = selectedUrl !== undefined;
+  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH, isScreen);
   const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(ROLE_WIDTH), ...visibleColumns.map(formatTitle)];
-  const heading = [span(' '.repeat(MARKER_WIDTH)), span(titles.join(''), 'heading')];
+  const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'dim')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
-    const cells = [
-      ...fitLine([span(getNodeLabel(node), 'bold')], nameWidth),
-      span(COLUMN_GAP),
-      span(role.padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
-      ...visibleColumns.map((column) => renderCell(column, node, overview)),
-    ];
     const isSelected = node.url === selectedUrl;
-    return [span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)), ...(isSelected ? cells.map(highlightSelected) : cells)];
+    return [
+      span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
+      ...fitLine([span(getNodeLabel(node), isSelected ? 'selected' : 'bold')], nameWidth),
+      span(COLUMN_GAP),
+      span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
+      ...visibleColumns.map((column) => renderCell(column, node, overview, isScreen)),
+    ];
   });
   return [heading, ...rows];
 }
 
-function chooseColumns(availableWidth: number): readonly Column[] {
-  const byPriority = COLUMNS.toSorted((a, b) => a.priority - b.priority);
-  let width = 0;
-  const firstDropped = byPriority.find((column) => {
-    width += getColumnWidth(column);
-    return width > availableWidth;
-  });
-  return COLUMNS.filter(({ priority }) => firstDropped === undefined || priority < firstDropped.priority);
+/** Returns the columns that fit. On the full screen, they share the width that is left. */
+function chooseColumns(availableWidth: number, isScreen: boolean): readonly Column[] {
+  const all = COLUMNS.map((column) => ({ ...column, title: (isScreen && column.screenTitle) || column.title }));
+  const measureUpTo = (priority: number) =>
+    all.reduce((width, column) => width + (column.priority <= priority ? getColumnWidth(column) : 0), 0);
+  const fitting = all.filter(({ priority }) => measureUpTo(priority) <= availableWidth);
+  const spare = isScreen ? availableWidth - measureUpTo(fitting.length) : 0;
+  return fitting.map((column, i) => ({
+    ...column,
+    widthMin: Math.max(column.title.length, column.widthMin) + Math.floor((spare + i) / fitting.length),
+  }));
 }
 
 function formatTitle(column: Column): string {
@@ -109,19 +123,19 @@ function formatTitle(column: Column): string {
 }
 
 /** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
-function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
+function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview, isScreen: boolean): Span {
   const showsProblem = problems.some(
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.format(node);
   const width = getColumnWidth(column);
-  if (showsProblem) return span(`!${text}`.padStart(width), 'note');
+  if (showsProblem && !(isScreen && text === UNKNOWN_VALUE)) return span(`!${text}`.padStart(width), 'note');
   return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : 'plain');
 }
 
 function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
   if (!reachable) return 'fatal';
-  if (role === 'leader') return 'bold';
+  if (role === 'leader') return 'leader';
   return role === 'follower' ? 'plain' : 'note';
 }
 

@@ -1,6 +1,7 @@
 // Implements `raft top --replay`. A recording is a sequence of overviews, each the status of all nodes at one point
 // in time.
 
+import type { ReactElement } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
@@ -15,7 +16,7 @@ import { ScreenSession } from '../screen/screen-session.ts';
 import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from './top-state.ts';
-import { renderTopScreen } from './top-view.ts';
+import { renderTopScreen } from './top-view.tsx';
 
 const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
 
@@ -54,10 +55,7 @@ class RecordingPlayer {
   async run(): Promise<TopExit> {
     try {
       return await this.#screen.run({
-        onStart: async () => {
-          await this.#screen.canvas.loadInk();
-          this.#playFrom(0);
-        },
+        onStart: async () => this.#playFrom(0),
         onKey: (key) => this.#handleKey(key),
         onResize: () => {
           this.#applyEvent({ type: 'resized', size: getTerminalSize() });
@@ -156,12 +154,8 @@ class RecordingPlayer {
     return SPEED_FACTORS[this.#speedIndex] ?? 1;
   }
 
-  #renderScreen(): readonly Line[] {
-    const lines = renderTopScreen(this.#state, this.#overview, this.#timeline);
-    const { page, isTypingFilter, message } = this.#state;
-    return page !== undefined || isTypingFilter || message !== undefined
-      ? lines
-      : [...lines.slice(0, -1), this.#renderStatusLine()];
+  #renderScreen(): ReactElement {
+    return renderTopScreen(this.#state, this.#overview, this.#timeline, this.#renderStatusLine());
   }
 
   #renderStatusLine(): Line {

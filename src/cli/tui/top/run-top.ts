@@ -1,6 +1,7 @@
 // Runs the full-screen view of `raft top`. This file does the I/O (sampling, actions, drawing) and turns the results
 // into events for the pure `reduceTop`. Each sample is an overview: the status of all nodes at one point in time.
 
+import type { ReactElement } from 'react';
 import { toRaftError } from '../../../lib/errors.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
@@ -9,12 +10,11 @@ import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { LocalNodeFiles } from '../../node/local-node-files.ts';
 import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
-import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type NodeActionRequest, type TopEvent, type TopState } from './top-state.ts';
-import { renderTopScreen } from './top-view.ts';
+import { renderTopScreen, WAITING_SCREEN } from './top-view.tsx';
 
 export interface TopRequest {
   readonly samples: AsyncIterable<ClusterOverview>;
@@ -117,7 +117,6 @@ class TopScreen {
   }
 
   async #consumeSamples(): Promise<void> {
-    let screenWithInk: unknown;
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
       if (!this.#state.isPaused) {
@@ -125,9 +124,6 @@ class TopScreen {
         this.#scheduleDraw();
       }
       this.#reloadNodeOutput().catch(this.#screen.fail);
-      // Ink, the terminal UI library, is slow to load, so each screen session draws its first overview without it.
-      if (screenWithInk !== this.#screen) await this.#screen.canvas.loadInk();
-      screenWithInk = this.#screen;
     }
   }
 
@@ -194,9 +190,7 @@ class TopScreen {
     this.#screen.canvas.draw(this.#renderScreen());
   }
 
-  #renderScreen(): readonly Line[] {
-    return this.#overview === undefined
-      ? [line('Asking the nodes...', 'dim')]
-      : renderTopScreen(this.#state, this.#overview, this.#timeline);
+  #renderScreen(): ReactElement {
+    return this.#overview === undefined ? WAITING_SCREEN : renderTopScreen(this.#state, this.#overview, this.#timeline);
   }
 }

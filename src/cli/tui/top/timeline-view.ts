@@ -6,10 +6,24 @@ import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { computePhaseCells, computeThroughputCells, type TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
-import type { Phase } from '../../../operate/monitor/timeline/phase.ts';
-import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { fitLine, highlightSelected, type Line, type Span, type Style, span, truncateLine } from '../screen/line.ts';
+import {
+  computePhaseCells,
+  computeThroughputCells,
+  HISTORY_SECONDS,
+  type TimeGrid,
+} from '../../../operate/monitor/timeline/cells.ts';
+import { classifyPhase, type Phase } from '../../../operate/monitor/timeline/phase.ts';
+import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
+import {
+  fitLine,
+  highlightSelected,
+  type Line,
+  type Span,
+  type Style,
+  span,
+  type TerminalSize,
+  truncateLine,
+} from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 
 /** Styles such as `kind` and `crc` only pick a colour. The symbols differ, so that lanes are readable without it. */
@@ -31,14 +45,14 @@ const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
 const MARKER_WIDTH = 2;
-const VALUE_WIDTH = '340 ms'.length;
 
-export interface TimelineSize {
-  readonly columns: number;
-  readonly rows: number;
-  /** The height of each chart. */
-  readonly chartRows: number;
-}
+/** The width to the right of the lanes and charts, for the current phase or value. */
+const CURRENT_WIDTH = ' no contact'.length;
+
+const CHARTS = {
+  writesPerSecond: { label: 'writes', style: 'index', format: (value: number | null) => `${formatCount(value)}/s` },
+  commitP99Ms: { label: 'p99', style: 'term', format: (value: number | null) => formatDuration(value, 'compact') },
+} as const;
 
 export interface TimelineInput {
   readonly overview: ClusterOverview;
@@ -53,68 +67,102 @@ export interface TimelineInput {
 const BAR_GLYPHS = ' ▁▂▃▄▅▆▇█';
 const BAR_STEPS_PER_ROW = BAR_GLYPHS.length - 1;
 
-/** Renders the lanes and charts. If rows are scarce, drops the legend, the two charts, then some nodes. */
-export function renderTimeline(input: TimelineInput, { columns, rows, chartRows }: TimelineSize): readonly Line[] {
-  const { overview, timeline, nodes, zoom } = input;
-  const labelWidth = computeLabelWidth(overview);
-  const gutterWidth = computeGutterWidth(overview);
-  const cellCount = columns - gutterWidth;
-  if (rows < 2 || nodes.length === 0 || cellCount < 1) return [];
-  const grid = buildGrid(overview, timeline, cellCount, zoom);
-  const visibleNodes = selectVisibleNodes(nodes, input.selectedUrl, rows - 1);
-  const lanes = visibleNodes.map((node) => {
-    const periods = timeline.lanes.find(({ url, id }) =>
-      node.id === null ? url === node.url : id === node.id,
-    )?.periods;
-    return { node, phases: computePhaseCells(periods ?? [], grid) };
+/** Builds a timeline from a single overview, with only the history that the nodes themselves report. */
+export function buildInitialTimeline(overview: ClusterOverview): Timeline {
+  const timeline = new Timeline({ intervalMs: 1_000 });
+  timeline.add(overview);
+  return timeline;
+}
+
+/** Renders the lanes for a panel of `size`, with the time that they cover and their legend. */
+export function renderLanes(input: TimelineInput, { columns, rows }: TerminalSize) {
+  const grid = buildScreenGrid(input, columns);
+  const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
+  const lines = lanes.map(({ node, phases }): Line => {
+    const name = span(getNodeLabel(node), 'bold');
+    const label = node.url === input.selectedUrl ? [span('> '), highlightSelected(name)] : [span('  '), name];
+    const phase = classifyPhase(node, input.overview);
+    const [, current, style] = PHASE_APPEARANCE[phase];
+    // The last column is empty until half of its time has passed, and would blink.
+    const lane = renderLane(phases.with(-1, phases.at(-1) ?? phase));
+    return [...fitLine(label, computeGutterWidth(input.overview)), ...lane, span(` ${current}`, style)];
   });
-  const rowsBelowLanes = rows - 1 - lanes.length;
-  const throughput = computeThroughputCells(timeline.steps, grid);
-  const writeRate = formatCount(overview.history.writesPerSecond.at(-1) ?? null);
-  const commitLatency = formatDuration(overview.history.commitP99Ms.at(-1) ?? null, 'compact');
-  const renderChart = (label: string, currentValue: string, metric: 'writesPerSecond' | 'commitP99Ms') => {
-    const values = throughput.map((cell) => cell[metric]);
-    return renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
-      // The label and the current value go on the bottom row of the chart.
-      const gutterText = i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${currentValue.padStart(VALUE_WIDTH)}` : '';
-      return [span(`${' '.repeat(MARKER_WIDTH)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
-    });
+  // The lanes of leader and followers explain themselves, by the word beside them.
+  const legend = renderLegend(
+    lanes,
+    PHASES.filter((phase) => phase !== 'leader' && phase !== 'follower'),
+  );
+  const seconds = Math.round((grid.cellMs * grid.count) / 1000);
+  return {
+    lines,
+    period: `last ${seconds < 300 ? `${seconds} s` : formatDuration(seconds * 1000, 'compact')}`,
+    legend,
   };
-  // If some nodes do not fit, say so instead of showing the duration of a column.
-  const axisLabel =
-    lanes.length < nodes.length
-      ? `${lanes.length} of ${nodes.length} nodes`
-      : `${formatDuration(grid.cellMs, 'compact')} a column`;
-  const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
+}
+
+/** Renders a chart on the time axis of the lanes. A tall chart also shows the top of its scale. */
+export function renderChart(
+  input: TimelineInput,
+  metric: keyof typeof CHARTS,
+  { columns, rows }: TerminalSize,
+): readonly Line[] {
+  const { label, style, format } = CHARTS[metric];
+  const grid = buildScreenGrid(input, columns);
+  const values = computeThroughputCells(input.timeline.steps, grid).map((cell) => cell[metric]);
+  return renderSparkline(values, { columns: grid.count, rows }).map((bars, i) => {
+    const gutterText = i === rows - 1 ? `  ${label}` : i === 0 && rows > 2 ? format(findAxisMax(values)) : '';
+    const current = i === rows - 1 ? ` ${format(input.overview.history[metric].at(-1) ?? null)}` : '';
+    return [
+      span(gutterText.padEnd(computeGutterWidth(input.overview)), 'dim'),
+      span(bars, style),
+      span(current, 'bold'),
+    ];
+  });
+}
+
+/** Renders the lanes, charts, time axis and legend of the plain text output. */
+export function renderTextTimeline(input: TimelineInput, columns: number): readonly Line[] {
+  const { overview, timeline, nodes } = input;
+  const labelWidth = Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
+  const gutterWidth = MARKER_WIDTH + labelWidth + ' 340 ms '.length;
+  if (nodes.length === 0 || columns <= gutterWidth) return [];
+  const grid = buildGrid(input, columns - gutterWidth);
+  const lanes = listLanes(input, grid);
+  const cells = computeThroughputCells(timeline.steps, grid);
+  const renderRow = (label: string, rest: Line) => [
+    span(`  ${label}${' '.repeat(Math.max(0, gutterWidth - MARKER_WIDTH - measureText(label)))}`),
+    ...rest,
+  ];
+  const renderChartRow = (label: string, value: string, metric: keyof typeof CHARTS) => {
+    const bars = renderSparkline(
+      cells.map((cell) => cell[metric]),
+      { columns: grid.count, rows: 1 },
+    );
+    return renderRow(`${label.padEnd(labelWidth)} ${value.padStart('340 ms'.length)}`, [span(bars.join(''))]);
+  };
   return [
-    ...lanes.map(({ node, phases }): Line => {
-      const isSelected = node.url === input.selectedUrl;
-      const name = span(getNodeLabel(node), 'bold');
-      const marker = (isSelected ? '>' : '').padEnd(MARKER_WIDTH);
-      return [
-        ...fitLine([span(marker), isSelected ? highlightSelected(name) : name], gutterWidth),
-        ...renderLane(phases),
-      ];
-    }),
-    ...(rowsBelowLanes < chartRows ? [] : renderChart('writes/s', writeRate, 'writesPerSecond')),
-    ...(rowsBelowLanes < 2 * chartRows ? [] : renderChart('commit p99', commitLatency, 'commitP99Ms')),
-    [span(`  ${axisLabel}`.padEnd(gutterWidth), 'dim'), span(formatTimeAxis(grid, overview), 'dim')],
-    ...(rowsBelowLanes > 2 * chartRows ? [renderLegend(visiblePhases, columns)] : []),
+    ...lanes.map(({ node, phases }) => renderRow(getNodeLabel(node), renderLane(phases))),
+    renderChartRow('writes/s', formatCount(overview.history.writesPerSecond.at(-1) ?? null), 'writesPerSecond'),
+    renderChartRow('commit p99', formatDuration(overview.history.commitP99Ms.at(-1) ?? null, 'compact'), 'commitP99Ms'),
+    renderRow(`${formatDuration(grid.cellMs, 'compact')} a column`, [span(formatTimeAxis(grid, overview))]),
+    truncateLine([span('  '), ...renderLegend(lanes), span('   ')], columns),
   ];
 }
 
-function computeLabelWidth({ nodes }: ClusterOverview): number {
-  return Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
+function listLanes({ nodes, timeline }: TimelineInput, grid: TimeGrid) {
+  return nodes.map((node) => {
+    const lane = timeline.lanes.find(({ url, id }) => (node.id === null ? url === node.url : id === node.id));
+    return { node, phases: computePhaseCells(lane?.periods ?? [], grid) };
+  });
 }
 
-/** Computes the width of the gutter, the area to the left of the lanes: marker, label, current value and two spaces. */
-function computeGutterWidth(overview: ClusterOverview): number {
-  return MARKER_WIDTH + computeLabelWidth(overview) + VALUE_WIDTH + 2;
+/** Computes the width to the left of the lanes: marker, name and a space. */
+function computeGutterWidth({ nodes }: ClusterOverview): number {
+  return MARKER_WIDTH + Math.max('writes'.length, ...nodes.map((node) => measureText(getNodeLabel(node)))) + 1;
 }
 
-/** Counts the rows of a complete timeline: the lanes, two charts of one row each, the time axis and the legend. */
-export function countTimelineRows(nodeCount: number): number {
-  return nodeCount + 4;
+function countCells(overview: ClusterOverview, columns: number): number {
+  return Math.max(1, columns - computeGutterWidth(overview) - CURRENT_WIDTH);
 }
 
 /** Returns as many consecutive nodes as fit in `rows`, including the one at `url`. */
@@ -134,7 +182,7 @@ export function adjustZoom(
   { overview, timeline, zoom }: Pick<TimelineInput, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
   columns: number,
 ): number {
-  const fittingScale = findFittingScale(overview, timeline, columns - computeGutterWidth(overview));
+  const fittingScale = findFittingScale(overview, timeline, countCells(overview, columns));
   return clampScale(clampScale(fittingScale + zoom) + steps) - fittingScale;
 }
 
@@ -154,7 +202,18 @@ function clampScale(scale: number): number {
   return Math.max(0, Math.min(scale, SECONDS_PER_CELL.length - 1));
 }
 
-function buildGrid(overview: ClusterOverview, timeline: TimelineStart, cellCount: number, zoom: number): TimeGrid {
+/** Unless the user has zoomed, stretches a short history over the whole width. */
+function buildScreenGrid(input: TimelineInput, columns: number): TimeGrid {
+  const { overview, timeline, zoom } = input;
+  const { atMs } = overview;
+  const grid = buildGrid(input, countCells(overview, columns));
+  const lanesFromMs = Math.min(atMs - 1000, ...timeline.lanes.map(({ periods }) => periods[0]?.fromMs ?? atMs));
+  const chartsFromMs = (timeline.firstOverviewAtMs ?? atMs) - HISTORY_SECONDS * 1000;
+  const cellMs = (atMs - Math.max(lanesFromMs, chartsFromMs)) / grid.count;
+  return zoom === 0 && cellMs > 0 && cellMs < grid.cellMs ? { ...grid, toMs: atMs, cellMs } : grid;
+}
+
+function buildGrid({ overview, timeline, zoom }: TimelineInput, cellCount: number): TimeGrid {
   const { atMs } = overview;
   const scale = clampScale(findFittingScale(overview, timeline, cellCount) + zoom);
   const cellMs = (SECONDS_PER_CELL[scale] ?? 1) * 1000;
@@ -184,12 +243,13 @@ function formatTimeAxis({ toMs, cellMs, count: cellCount }: TimeGrid, { atMs }: 
     : lastTimeText.padStart(cellCount);
 }
 
-function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: number): Line {
-  const pieces = PHASES.filter((phase) => visiblePhases.has(phase)).flatMap((phase) => {
-    const [symbol, label, style] = PHASE_APPEARANCE[phase];
-    return [span(`${symbol.repeat(2)} `, style), span(`${label}   `, 'dim')];
-  });
-  return truncateLine([span(' '.repeat(MARKER_WIDTH)), ...pieces], columns);
+function renderLegend(lanes: ReturnType<typeof listLanes>, explained = PHASES): Line {
+  return explained
+    .filter((phase) => lanes.some(({ phases }) => phases.includes(phase)))
+    .flatMap((phase, i) => {
+      const [symbol, label, style] = PHASE_APPEARANCE[phase];
+      return [span(`${i === 0 ? '' : '   '}${symbol.repeat(2)} `, style), span(label, 'dim')];
+    });
 }
 
 /**
@@ -201,7 +261,7 @@ export function renderSparkline(
   { columns, rows }: { readonly columns: number; readonly rows: number },
 ): readonly string[] {
   const shown = columns > 0 ? values.slice(-columns) : [];
-  const axisMax = roundUpAxisMax(Math.max(0, ...shown.map((value) => value ?? 0)));
+  const axisMax = findAxisMax(shown);
   const heights = shown.map((value) =>
     value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * BAR_STEPS_PER_ROW - 1)),
   );
@@ -218,8 +278,9 @@ function getBarCharacter(eighths: number): string {
   return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
 }
 
-/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that ended at the exact maximum would change every second. */
-function roundUpAxisMax(value: number): number {
+/** Rounds the maximum up to 1, 2, 5, 10, 20, 50 and so on. An axis that ended at the exact maximum would change every second. */
+function findAxisMax(values: readonly (number | null)[]): number {
+  const value = Math.max(0, ...values.map((each) => each ?? 0));
   if (value === 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
   return ([1, 2, 5].find((step) => value <= step * power) ?? 10) * power;

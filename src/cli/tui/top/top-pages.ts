@@ -2,11 +2,11 @@
 
 import { assertNever } from '../../../lib/assert.ts';
 import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
-import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { KeyHelp } from '../screen/keys.ts';
 import { type Line, line, wrapToLines } from '../screen/line.ts';
-import { buildHelpPage, type Page } from '../screen/page-view.ts';
+import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
@@ -19,27 +19,33 @@ export function findSelectedNode(state: TopState, overview: ClusterOverview): No
 }
 
 /** Builds the page that `state.page` names; undefined if the cluster view is shown. */
-export function buildCurrentPage(state: TopState, overview: ClusterOverview): Page | undefined {
-  const { page, size } = state;
+export function buildCurrentPage(
+  state: TopState,
+  overview: ClusterOverview,
+): (PageText & { readonly title: string }) | undefined {
+  const { page } = state;
+  const size = measurePage(state.size);
   if (page === undefined) return undefined;
   const node = findSelectedNode(state, overview);
+  const name = node === undefined ? '' : getNodeLabel(node);
   switch (page.type) {
     case 'help':
-      return buildHelpPage(listHelpEntries(state), TOP_LEGEND, size);
+      return { title: 'Help', ...buildHelpPage(listHelpEntries(state), TOP_LEGEND, size) };
     case 'problems': {
       const problems = mergeBusyMachines(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
-      return { lines, legend: [], keyHints: { scroll: 'j k move', back: 'other keys go back' } };
+      return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'other keys go back' } };
     }
     case 'node': {
       const lines =
         node === undefined ? [] : renderNodeDetail(node, overview, size.columns, getNodeOutput(node, state));
-      return { lines, legend: [], keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' } };
+      const title = node === undefined ? '' : `${name}  ${formatNodeRole(node, overview.leader)}`;
+      return { title, lines, legend: [], keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' } };
     }
     case 'output': {
       const lines = node === undefined ? [] : renderOutput(node, state);
-      const back = `/ filters, Esc goes back   ${node === undefined ? '' : getNodeLabel(node)}`;
-      return { lines, legend: [], keyHints: { scroll: 'j k move', back } };
+      const keyHints = { scroll: 'j k move', back: '/ filters, Esc goes back' };
+      return { title: `Output of ${name}`, lines, legend: [], keyHints };
     }
     default:
       return assertNever(page.type, 'page');
@@ -48,7 +54,7 @@ export function buildCurrentPage(state: TopState, overview: ClusterOverview): Pa
 
 function renderOutput(node: NodeOverview, state: TopState): readonly Line[] {
   const matching = getNodeOutput(node, state)?.filter((text) => includesIgnoreCase(text, state.filter));
-  return matching?.flatMap((text) => wrapToLines(text, state.size.columns)) ?? [line('Reading...', 'dim')];
+  return matching?.flatMap((text) => wrapToLines(text, measurePage(state.size).columns)) ?? [line('Reading...', 'dim')];
 }
 
 function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
@@ -63,7 +69,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['/', 'show only nodes, events and output with a text'],
   ['!', 'all problems, with what to do'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
-  ['+ -', 'shorter or longer columns for the lanes'],
+  ['+ -', 'zoom the timeline in or out'],
   ['p Space', 'freeze the screen, and go on; the nodes run'],
   ['?', 'this help'],
   ['q', 'quit'],
@@ -80,10 +86,11 @@ const ACTION_KEY_HELP: readonly KeyHelp[] = [
 const COLUMN_HELP: readonly KeyHelp[] = [
   ['', ''],
   ['lag', 'the age of the first entry that the node lacks'],
-  ['entries', 'how many entries it lacks'],
+  ['behind', 'how many entries it lacks'],
   ['disk p99', 'time of a write to disk with its fdatasync: 1 in 100 takes longer'],
   ['rtt', 'from the leader to the node and back, with its write to disk'],
-  ['event loop', 'how late timers fire: high if the process is short of CPU'],
+  ['loop', 'event loop delay: high if the process is short of CPU'],
+  ['p99', 'time to commit a write: 1 in 100 takes longer'],
 ];
 
 /** Lists the lines of the help. The action keys go before the last two general keys, `?` and `q`. */

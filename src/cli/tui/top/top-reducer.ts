@@ -7,7 +7,13 @@ import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
-import type { NodeActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
+import {
+  getTimelineColumns,
+  type NodeActionRequest,
+  type NodeOutput,
+  type TopEvent,
+  type TopState,
+} from './top-state.ts';
 
 const ACTIONS_BY_KEY: Readonly<Record<string, NodeActionRequest['action']>> = {
   S: 'stop',
@@ -30,7 +36,7 @@ export function reduceTop(
       if (zoomSteps === 0) return nextState;
       // Limit the new zoom to the scales that exist.
       const view = { overview, timeline, zoom: state.zoom };
-      return { ...nextState, zoom: adjustZoom(zoomSteps, view, state.size.columns) };
+      return { ...nextState, zoom: adjustZoom(zoomSteps, view, getTimelineColumns(state.size)) };
     }
     case 'message-expired':
       return state.message === event.message ? { ...state, message: undefined } : state;

@@ -16,7 +16,7 @@ it('gives a flexible panel the space that is left, cuts long text, and covers it
   );
   expect(`\n${renderRows(screen, 40).join('\n')}`).toMatchInlineSnapshot(`
     "
-    ╭ A title that is too long for … right ╮
+    ╭ A title that is too long for…  right ╮
     │ 日本語                               │
     ╰──────────────────────────────────────╯
     ╭ Rest ─────╭ Sure? ───────╮───────────╮

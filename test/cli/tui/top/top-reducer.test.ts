@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
+import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from '../../../../src/cli/tui/top/top-state.ts';
-import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.ts';
+import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
 import { keysFrom } from '../keys-from.ts';
 import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
@@ -26,7 +26,7 @@ class Screen {
   }
 
   get lines(): readonly string[] {
-    return renderTopScreen(this.state, this.overview).map(toPlainText);
+    return renderRows(renderTopScreen(this.state, this.overview), this.state.size.columns);
   }
 
   get text(): string {
@@ -35,7 +35,7 @@ class Screen {
 
   /** The name of the node with the marker. */
   get selected(): string | undefined {
-    return /^> (\S+)/m.exec(this.text)?.[1];
+    return /^│ > (\S+)/m.exec(this.text)?.[1];
   }
 
   get lastLine(): string | undefined {
@@ -86,7 +86,7 @@ describe('an action', () => {
   it('runs only after y, and shows its result until the next key', () => {
     const screen = new Screen(HEALTHY);
     screen.press('jK');
-    expect(screen.lastLine).toBe('Kill node2? y/n');
+    expect(screen.text).toMatch(/╭ Kill node2\? [\s\S]*│ y kill {2}n cancel /);
     screen.press('y');
     expect(screen.state.pendingAction).toEqual({ action: 'kill', nodeName: 'node2', phase: 'running' });
     expect(screen.lastLine).toBe('Killing node2...');
@@ -124,7 +124,7 @@ describe('an action', () => {
     }
     screen.press('?');
     expect(screen.text).toContain('select a node');
-    expect(screen.text).not.toMatch(/^[SRKT] /m);
+    expect(screen.text).not.toMatch(/^│ [SRKT] /m);
   });
 });
 
@@ -132,10 +132,10 @@ describe('a page', () => {
   it('of a node has its fields, problems and events; j shows the next one, Esc goes back', () => {
     const screen = new Screen(JOINT);
     screen.press('G<enter>');
-    expect(screen.text).toMatch(/^node4 {2}joining$[\s\S]*The disk of node4 is slow/m);
+    expect(screen.text).toMatch(/^╭ node4 {2}joining [\s\S]*The disk of node4 is slow/m);
     expect(screen.text).toMatch(/disk write, p99 +340 ms/);
     screen.press('k');
-    expect(screen.text).toMatch(/^node3 {2}follower$/m);
+    expect(screen.text).toMatch(/^╭ node3 {2}follower /m);
     expect(screen.text).toContain('started with 48,002 entries');
     screen.press('<esc>');
     expect(screen.selected).toBe('node3');
@@ -146,16 +146,16 @@ describe('a page', () => {
     screen.press('<enter><end>');
     expect(screen.text).toContain('became leader');
     screen.press('S');
-    expect(screen.lastLine).toBe('Stop node1? y/n');
+    expect(screen.text).toContain('╭ Stop node1? ');
   });
 
   it('of all problems has every command', () => {
     const problems = [...JOINT.problems, ...MAJORITY_LOST.problems];
     const screen = new Screen({ ...MAJORITY_LOST, problems });
-    expect(screen.text).toContain('2 more problems: press !');
+    expect(screen.text).toContain('1 more problem: press !');
     expect(screen.text).not.toContain('resume');
     screen.press('!');
-    expect(screen.text).toMatch(/^ +raft cluster resume node3$/m);
+    expect(screen.text).toMatch(/^│ +raft cluster resume node3 /m);
     screen.press('x');
     expect(screen.state.page).toBeUndefined();
   });
@@ -164,7 +164,7 @@ describe('a page', () => {
     const screen = new Screen(HEALTHY, { columns: 40, rows: 10 });
     screen.press('?G');
     screen.tell({ type: 'resized', size: { columns: 80, rows: 60 } });
-    expect(screen.lines[0]).toContain('select a node');
+    expect(screen.lines[1]).toContain('select a node');
   });
 });
 
@@ -175,7 +175,7 @@ describe('from a row to its cause', () => {
     const screen = new Screen(LEADER_DIED);
     screen.press('<enter>');
     expect(screen.text).toContain('Last sign of life at 14:03:00, 12 s ago.');
-    expect(screen.text).not.toMatch(/ -( |$)/m);
+    expect(screen.text).not.toMatch(/ - /);
     screen.tell({ type: 'output', output: { nodeName: 'node1', lines } });
     expect(screen.text).toContain('It was stopped: SIGTERM.');
     screen.tell({ type: 'output', output: { nodeName: 'node1', lines: lines.slice(0, 1) } });
@@ -190,7 +190,7 @@ describe('from a row to its cause', () => {
     screen.tell({ type: 'output', output: { nodeName: 'node2', lines: long } });
     expect(screen.text).toContain('line 49');
     screen.press('/line 4');
-    expect(screen.lines.slice(0, 11)).toEqual(['line 4', ...long.slice(40)]);
+    expect(screen.lines.slice(1, 12).map((row) => row.slice(1, -1).trim())).toEqual(['line 4', ...long.slice(40)]);
     screen.press('<enter><esc>');
     expect(screen.selected).toBe('node2');
   });
@@ -199,7 +199,7 @@ describe('from a row to its cause', () => {
     const screen = new Screen(HEALTHY);
     screen.press('/node3');
     expect(screen.selected).toBe('node3');
-    expect(screen.text).not.toContain('became leader');
+    expect(screen.text.split('╭ Events')[1]).not.toContain('became leader');
     screen.press('<enter>');
     expect(screen.lastLine).toBe('Only "node3": Esc shows all');
     screen.press('i');
@@ -225,25 +225,25 @@ describe('from a row to its cause', () => {
 });
 
 it('counts the problems that a low screen hides', () => {
-  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('! 1 more problem');
+  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('1 more problem: press !');
   expect(new Screen(HEALTHY, { columns: 40, rows: 12 }).lastLine).not.toContain('!');
 });
 
-it('names the system that runs there, and says how many lanes a low screen has', () => {
+it('names the system that runs there, and says how many nodes a low screen has', () => {
   const system = { title: 'etcd 3.5.21', answers: [] };
-  expect(new Screen({ ...HEALTHY, system }).lines[0]).toMatch(/^etcd 3\.5\.21 +14:03:12$/);
-  expect(new Screen(HEALTHY, { columns: 60, rows: 10 }).text).toContain('2 of 3 nodes');
+  expect(new Screen({ ...HEALTHY, system }).lines[0]).toMatch(/^╭ etcd 3\.5\.21 .* 14:03:12 ╮$/);
+  expect(new Screen(JOINT, { columns: 60, rows: 10 }).text).toContain('3 of 4 nodes');
 });
 
 it('zooms the lanes with + and -', () => {
   const screen = new Screen(HEALTHY);
-  expect(screen.text).toContain('1 s a column');
+  expect(screen.text).toContain('last 56 s');
   screen.press('--');
-  expect(screen.text).toContain('5 s a column');
+  expect(screen.text).toContain('last 280 s');
   screen.press('+');
-  expect(screen.text).toContain('2 s a column');
+  expect(screen.text).toContain('last 112 s');
   screen.press('+++++-');
-  expect(screen.text).toContain('2 s a column');
+  expect(screen.text).toContain('last 112 s');
 });
 
 it('shows a result until the next key, or until it was there for some seconds', () => {

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
+import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { measureText } from '../../../../src/cli/tui/screen/text-width.ts';
 import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
-import { formatTopText, renderTopScreen } from '../../../../src/cli/tui/top/top-view.ts';
+import { formatTopText } from '../../../../src/cli/tui/top/top-text.ts';
+import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
@@ -17,14 +18,14 @@ const CLUSTERS = {
 };
 
 function frameOf(overview: ClusterOverview, columns: number, rows: number): readonly string[] {
-  return renderTopScreen(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(toPlainText);
+  return renderRows(renderTopScreen(createTopState({ columns, rows }, { canChangeCluster: true }), overview), columns);
 }
 
 describe('the frames of raft top', () => {
   for (const [size, [columns, rows]] of Object.entries(SIZES)) {
     it.each(Object.entries(CLUSTERS))(`on ${size} show a cluster that is %s`, (name, overview) => {
       const lines = frameOf(overview, columns, rows);
-      expect(lines).toHaveLength(rows - 1);
+      expect(lines).toHaveLength(rows);
       for (const line of lines) expect(measureText(line)).toBeLessThanOrEqual(columns);
       expectFrame(`top-${size}-${name}`, lines.join('\n'));
     });
@@ -37,10 +38,38 @@ it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [colum
       ...createTopState({ columns, rows }, { canChangeCluster: true }),
       page: { type, top: 0 },
     };
-    expectFrame(`top-${size}-${type}`, renderTopScreen(state, MAJORITY_LOST).map(toPlainText).join('\n'));
+    expectFrame(`top-${size}-${type}`, renderRows(renderTopScreen(state, MAJORITY_LOST), columns).join('\n'));
   }
 });
 
 it('is plain text where nothing can be drawn', () => {
   expectFrame('top-text', formatTopText(LEADER_DIED, { columns: 80 }));
+});
+
+it.each([
+  [80, 24],
+  [160, 50],
+  [40, 10],
+])('keeps each panel in its place on %ix%i when problems appear', (columns, rows) => {
+  const findCorners = (overview: ClusterOverview) =>
+    frameOf(overview, columns, rows).map((row) => row.lastIndexOf('╭'));
+  for (const overview of [LEADER_DIED, MAJORITY_LOST, HALF_UPGRADED])
+    expect(findCorners(overview)).toEqual(findCorners(HEALTHY));
+});
+
+it('fills the lanes of a cluster that is three seconds old', () => {
+  const text = frameOf({ ...HEALTHY, leaderForMs: 3_000, events: [] }, 80, 24).join('\n');
+  expect(text).toMatch(/│ > node1 {2}█{56} leader/);
+  expect(text).toContain('last 3 s');
+});
+
+it('does not mark an unknown value as a problem', () => {
+  const nodes = JOINT.nodes.map((node) => ({ ...node, diskP99Ms: null }));
+  expect(frameOf({ ...JOINT, nodes }, 80, 24).join('\n')).not.toContain('!-');
+});
+
+it('escapes control characters from a node', () => {
+  const events = HEALTHY.events.map((event) => ({ ...event, message: 'a\u001b[2J\nb' }));
+  const rows = frameOf({ ...HEALTHY, events }, 80, 24);
+  expect(rows.join('\n')).toMatch(/a\S+\[2J\S+b/);
 });

@@ -1,0 +1,66 @@
+// Renders the status bar of `raft top`, and the dialog that confirms an action.
+
+import type { ReactNode } from 'react';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
+import { Dialog } from '../screen/components.tsx';
+import type { KeyHelp } from '../screen/keys.ts';
+import { type Line, line, measureLine, span } from '../screen/line.ts';
+import type { TopState } from './top-state.ts';
+
+const ACTION_TEXTS = {
+  stop: { verb: 'Stop', running: 'Stopping', effect: 'It shuts down and keeps its data.' },
+  start: { verb: 'Start', running: 'Starting', effect: 'It starts with the data it has.' },
+  kill: { verb: 'Kill', running: 'Killing', effect: 'It exits at once, as in a crash.' },
+  transfer: {
+    verb: 'Transfer leadership to',
+    running: 'Transferring leadership to',
+    effect: 'Writes pause during the transfer.',
+  },
+} as const;
+
+export function Confirmation({ state: { pendingAction } }: { readonly state: TopState }): ReactNode {
+  if (pendingAction?.phase !== 'asked') return null;
+  const { verb, effect } = ACTION_TEXTS[pendingAction.action];
+  const keys = renderKeys([
+    ['y', pendingAction.action],
+    ['n', 'cancel'],
+  ]);
+  return <Dialog title={line(`${verb} ${pendingAction.nodeName}?`, 'bold')}>{[[], line(effect), [], keys]}</Dialog>;
+}
+
+/** Renders as many keys as fit in `columns`. */
+export function renderKeyBar({ canChangeCluster }: TopState, columns: number): Line {
+  const actions: readonly KeyHelp[] = [
+    ['S', 'stop'],
+    ['R', 'start'],
+    ['K', 'kill'],
+    ['T', 'transfer'],
+  ];
+  const keys: KeyHelp[] = [
+    ['?', 'help'],
+    ['q', 'quit'],
+    ['Enter', 'details'],
+    ['l', 'output'],
+    ['i', 'log'],
+  ];
+  keys.push(...(canChangeCluster ? actions : []), ['/', 'filter'], ['s', 'sort'], ['+ -', 'zoom'], ['p', 'freeze']);
+  while (keys.length > 1 && measureLine(renderKeys(keys)) > columns) keys.pop();
+  return renderKeys(keys);
+}
+
+function renderKeys(keys: readonly KeyHelp[]): Line {
+  return keys.flatMap(([key, what], i) => [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${what}`)]);
+}
+
+/** Renders what replaces the key hints in the status line, if anything: a prompt, a message or the active modes. */
+export function renderNotice(state: TopState, atMs: number): Line | undefined {
+  const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
+  if (isTypingFilter) return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
+  if (pendingAction?.phase === 'running')
+    return line(`${ACTION_TEXTS[pendingAction.action].running} ${pendingAction.nodeName}...`, 'note');
+  if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
+  const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
+  const filterText = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
+  const text = [frozenText, filterText].filter((part) => part !== '').join('   ');
+  return text === '' ? undefined : line(text, 'note');
+}
