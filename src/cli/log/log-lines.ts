@@ -27,11 +27,17 @@ export function computeCommandWidth(terminalWidth: number): number {
   return Math.max(PREVIEW_CHARACTERS_MAX, terminalWidth - fixedColumnsWidth);
 }
 
+/** A session only protects a command against retries, so the table does not tell the two apart. */
+const KIND_LABELS: Readonly<Record<string, string>> = { session: 'command', configuration: 'config' };
+
 export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'): string {
   if (row.type === 'entry') {
     // `timeIs` is the accuracy of the time.
     const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
-    const { index, term, kind, preview, overwritten } = row;
+    const { index, term, overwritten, operation } = row;
+    const kind = operation ?? KIND_LABELS[row.kind] ?? row.kind;
+    const preview =
+      operation !== undefined && row.preview.startsWith(`${kind} `) ? row.preview.slice(kind.length + 1) : row.preview;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
     const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, command };
     return formatCells((column) => cells[column], indexName);

@@ -9,11 +9,19 @@ import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
-import { type InspectRow, inspectLog, maskItemSecrets, toInspectRow } from '../../inspect/entry/output-rows.ts';
+import { MemberHistory } from '../../inspect/entry/members.ts';
+import {
+  type InspectRow,
+  inspectLog,
+  maskItemSecrets,
+  type OutputRowOptions,
+  toInspectRow,
+} from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { startReplay } from '../../inspect/replay/replay.ts';
@@ -49,6 +57,8 @@ is read-only and works while a node is writing: an unfinished write does not cou
     ...dirFlags,
   };
 
+  readonly #members = new MemberHistory();
+
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
     const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
@@ -69,6 +79,7 @@ is read-only and works while a node is writing: an unfinished write does not cou
       const request = { location, writerStatus, machine, ...selectionOptions, name: log };
       return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     }
+    await loadMemberNames(location, this.#members);
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {
@@ -76,22 +87,17 @@ is read-only and works while a node is writing: an unfinished write does not cou
       return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
     }
     const matchCount = new MatchCount();
-    const options = {
-      writerStatus,
-      selection,
-      matches: matchCount,
-      secrets: masker,
-      previewMax: this.#previewLengthMax,
-    };
+    const options = { writerStatus, selection, matches: matchCount, secrets: masker, ...this.#previewOptions };
     for await (const row of inspectLog(location, options)) await this.#printRow(row, location);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
   }
 
-  /** How much of a command a row shows. `--json` keeps the default limit: `raft log dump` is for full entries. */
-  get #previewLengthMax(): number | undefined {
-    if (this.jsonEnabled()) return undefined;
-    return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
+  /** `--json` keeps the raw preview and its default limit: `raft log dump` is for full entries. */
+  get #previewOptions(): OutputRowOptions {
+    if (this.jsonEnabled()) return {};
+    const previewMax = process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
+    return { previewMax, members: this.#members };
   }
 
   async #runFullScreen(request: InspectRequest): Promise<void> {
@@ -112,9 +118,10 @@ is read-only and works while a node is writing: an unfinished write does not cou
         this.note(`Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`);
         continue;
       }
+      this.#members.observeItem(event);
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = masker.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewLengthMax), location);
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewOptions), location);
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }

@@ -153,6 +153,10 @@ export class FilteredLog implements RowLookup {
     return this.#fullLog.damageCount;
   }
 
+  get members(): RowIndex['members'] {
+    return this.#fullLog.members;
+  }
+
   get extent(): RowExtent {
     return this.#fullLog.extent;
   }

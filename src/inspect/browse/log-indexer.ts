@@ -155,6 +155,7 @@ export class LogIndexer implements Indexer {
     return {
       frame: (offset, index, term, commandBytes, chunk, frameStart) => {
         if (this.#isPastSelection) return;
+        this.rows.members.observe(index, chunk, frameStart + FRAME_HEADER_BYTES, commandBytes);
         const decision = this.#selector?.evaluate({
           type: 'entry',
           frame: decodeFrameUnchecked(chunk, frameStart, offset),

@@ -5,7 +5,7 @@ import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { formatEntrySummary } from '../entry/entry-summary.ts';
+import { MemberHistory } from '../entry/members.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentFile } from '../source/locate.ts';
@@ -20,7 +20,6 @@ export interface EntryRowContent {
   readonly kind: PayloadKind;
   readonly timeMs: number | undefined;
   readonly size: number;
-  readonly crc: number | undefined;
   readonly preview: string;
 }
 
@@ -50,10 +49,11 @@ export async function readRowContents(
   rows: readonly IndexedRow[],
   secrets: SecretMasker,
   previewCharactersMax = ROW_PREVIEW_CHARACTERS_MAX,
+  members = new MemberHistory(),
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
   for await (const rowBytes of readEntryExcerpts(rows))
-    contents.push(buildRowContent(rowBytes, secrets, previewCharactersMax));
+    contents.push(buildRowContent(rowBytes, secrets, previewCharactersMax, members));
   return contents;
 }
 
@@ -158,19 +158,18 @@ function buildRowContent(
   rowBytes: RowBytes<IndexedEntry>,
   secrets: SecretMasker,
   previewCharactersMax: number,
+  members: MemberHistory,
 ): RowContent {
   const { row } = rowBytes;
   const entry = decodeRowEntry(rowBytes);
   if (entry === undefined) return { type: 'changed', row };
   const payload = decodeEntryPayload(secrets.maskEntry(entry, row.segment));
-  const { size, crc } = entry;
   return {
     type: 'entry',
     row,
     kind: getPayloadKind(payload),
     timeMs: getPayloadTimeMs(payload),
-    size,
-    crc,
-    preview: formatEntrySummary(payload, previewCharactersMax),
+    size: entry.size,
+    preview: members.describe(row.index, payload, previewCharactersMax),
   };
 }

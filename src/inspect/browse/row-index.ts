@@ -5,6 +5,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
 import { isPreallocated, type Problem } from '../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
+import { MemberHistory } from '../entry/members.ts';
 import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { Column, createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
@@ -76,6 +77,8 @@ export class RowIndex {
   #skippedCount = 0;
   /** The earlier parts of multi-entry commands, keyed by the row of the last part. */
   readonly #earlierParts = new Map<number, readonly RecordLocation[]>();
+
+  readonly members = new MemberHistory();
 
   /** Listeners that `truncate` calls first, with the number of rows that will remain. */
   readonly truncateListeners = new Set<(rowCount: number) => void>();

@@ -60,8 +60,12 @@ export async function findMatchingRows(
     const rowNumber = rowNumbers.get(excerpt.row);
     if (entry === undefined || rowNumber === undefined) continue;
     entryRowNumbers.push(rowNumber);
+    const payload = decodeEntryPayload(entry);
+    // The list shows members by name, so a search must find the names.
+    const hasMembers = payload.kind === 'configuration' || (payload.kind === 'foreign' && payload.member !== undefined);
+    const names = hasMembers ? [log.members.describe(excerpt.row.index, payload, SEARCH_TEXT_CHARACTERS_MAX)] : [];
     textsPerEntry.push(
-      listSearchableTexts(decodeEntryPayload(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
+      [...listSearchableTexts(payload), ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
     );
   }
   return pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);

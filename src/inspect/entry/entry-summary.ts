@@ -11,11 +11,8 @@ import type { AnyPayload } from './payload.ts';
 import { getLossyPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview } from './preview.ts';
 
-/** Formats an entry as one line for a list. Control characters are replaced by dots. */
+/** Formats a command or a level as one line; empty for other entries. Control characters are replaced by dots. */
 export function formatEntrySummary(payload: AnyPayload, charactersMax: number): string {
-  if (payload.kind === 'configuration')
-    return formatTextPreview(formatConfigurationSummary(payload.configuration), charactersMax);
-  if (payload.kind === 'foreign') return formatTextPreview(payload.description, charactersMax);
   if (payload.kind === 'level') return formatTextPreview(formatLevel(payload), charactersMax);
   const command = parseKvPayload(payload);
   if (command !== null) return formatTextPreview(formatKvCommand(command), charactersMax);

@@ -13,6 +13,8 @@ import type { ReadOptions } from '../source/read-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { formatConfigurationSummary } from './entry-summary.ts';
+import { parseKvPayload } from './expression/entry-values.ts';
+import type { MemberHistory } from './members.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -22,7 +24,7 @@ import {
   getPayloadTimeMs,
 } from './payload.ts';
 import { findPayloadText } from './payload-text.ts';
-import { formatCommandPreview, formatTextPreview } from './preview.ts';
+import { formatCommandPreview, formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
 import type { SecretMasker } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 
@@ -78,6 +80,8 @@ interface InspectEntry extends EntryFields {
   readonly type: 'entry';
   readonly segment: string;
   readonly preview: string;
+  /** The verb of a key-value command or a level. Set only with the option `members`. */
+  readonly operation?: string | undefined;
 }
 
 interface InspectDamage extends DumpDamage {
@@ -96,6 +100,8 @@ export interface OutputRowOptions extends ReadOptions {
   readonly matches?: MatchCount;
   /** The maximum length of a preview, in characters. */
   readonly previewMax?: number | undefined;
+  /** If set, previews are written for people: in words, and with members by name. */
+  readonly members?: MemberHistory | undefined;
   /** The policy for masking secrets; unmasked by default. The selection always matches against unmasked entries. */
   readonly secrets?: SecretMasker | undefined;
 }
@@ -108,17 +114,18 @@ export async function* inspectLog(
   location: LogLocation,
   options: OutputRowOptions = {},
 ): AsyncGenerator<InspectRow, void> {
-  for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options.previewMax);
+  for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options);
 }
 
 /** Yields the selected items of a log in order, in bounded memory. */
 export async function* readSelectedItems(
   location: LogLocation,
-  { selection, progress, matches, secrets, ...options }: OutputRowOptions,
+  { selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
   for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
     progress?.(segmentItem);
+    members?.observeItem(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
     matches?.observe(segmentItem.item, decision);
     if (decision.isShown) {
@@ -169,7 +176,10 @@ function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, '
   };
 }
 
-export function toInspectRow({ segment, item }: SegmentItem, previewMax?: number): InspectRow {
+export function toInspectRow(
+  { segment, item }: SegmentItem,
+  { previewMax, members }: OutputRowOptions = {},
+): InspectRow {
   if (item.type === 'problem') {
     const { kind, offset, length, detail, fatal } = item.problem;
     return { type: 'damage', segment: segment.name, offset, length, problem: kind, detail, fatal };
@@ -189,7 +199,10 @@ export function toInspectRow({ segment, item }: SegmentItem, previewMax?: number
     size: getCommandSize(item.frame),
     ...buildChecksumField(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
-    preview: formatPayloadPreview(payload, previewMax),
+    preview:
+      members?.describe(index, payload, previewMax ?? PREVIEW_CHARACTERS_MAX) ??
+      formatPayloadPreview(payload, previewMax),
+    ...(members && { operation: payload.kind === 'level' ? 'level' : parseKvPayload(payload)?.op }),
   };
 }
 

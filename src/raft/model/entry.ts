@@ -61,7 +61,7 @@ export const ENTRY_MARK: Uint8Array = Uint8Array.of(0x89, 0x52, 0x41, 0x46, 0x54
 
 const KIND_WRAPPED_COMMAND = 0;
 const KIND_NOOP = 1;
-const KIND_CONFIGURATION = 2;
+export const KIND_CONFIGURATION = 2;
 const KIND_SESSION = 3;
 
 /** Records which client sent an entry. Body: the name's length (1 byte), the name, then the wrapped entry. */

@@ -64,7 +64,7 @@ describe('a detached cluster', () => {
     const follower = (await cluster.read()).nodes.find((node) => node.id !== id)?.url ?? '';
     const follow = startRaft(['log', 'inspect', 'node2.log', '--follow'], { cwd });
     await follow.line(/noop/);
-    const appended = follow.line(/session +put greeting hello$/);
+    const appended = follow.line(/put +"greeting" = "hello"$/);
 
     const { code, stdout } = await here('command', 'put greeting hello', '--server', follower, '--json');
     await appended;

@@ -26,7 +26,7 @@ describe('raft top', () => {
     const terminal = topOf(cluster, { ...SMALL, isHangupIgnored: true });
     await terminal.shows(/^│ Writes are accepted\./m);
     terminal.type('i');
-    await terminal.shows(/^row 1 of /m);
+    await terminal.shows(/^╰ row 1 of /m);
 
     await terminal.hangUp();
   });

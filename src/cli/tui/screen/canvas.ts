@@ -1,9 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { renderToString } from 'ink';
-import { isValidElement, type ReactElement } from 'react';
-import { toAnsiText } from './ansi-styles.ts';
+import type { ReactElement } from 'react';
 import { FullScreen, getTerminalSize } from './full-screen.ts';
-import { type Line, toPlainText } from './line.ts';
 
 /** Lays out an element with Ink, a terminal UI library, and returns the rows of the screen. */
 export function renderRows(element: ReactElement, columns: number, { hasColor = false } = {}): readonly string[] {
@@ -41,18 +39,13 @@ export class Canvas {
     this.#screen.leave();
   }
 
-  draw(view: ReactElement | readonly Line[]): void {
+  draw(view: ReactElement): void {
     if (this.#isClosed) return;
-    if (!isValidElement(view))
-      return this.#screen.paint((view as readonly Line[]).map(this.#hasColor ? toAnsiText : toPlainText));
     this.#screen.paint(renderRows(view, getTerminalSize().columns, { hasColor: this.#hasColor }));
   }
 
-  /** Does nothing: Ink is loaded with this module. */
-  async loadInk(): Promise<void> {}
-
   /** Clears the screen and draws `view`. Needed after a resize, because terminals reflow text in different ways. */
-  clearAndRedraw(view: ReactElement | readonly Line[]): void {
+  clearAndRedraw(view: ReactElement): void {
     this.#screen.clear();
     this.draw(view);
   }

@@ -73,14 +73,6 @@ export function toPlainText(spans: Line): string {
     .trimEnd();
 }
 
-/** Builds a line with `right` aligned to the right edge. `left` is truncated if both do not fit. */
-export function justifyLine(left: Line, right: string, columns: number): Line {
-  const leftColumns = Math.max(0, columns - right.length - (right === '' ? 0 : 1));
-  const truncated = truncateLine(left, leftColumns);
-  const gap = ' '.repeat(Math.max(0, columns - right.length - measureLine(truncated)));
-  return right === '' ? truncated : [...truncated, span(gap + right, 'dim')];
-}
-
 export function truncateLine(spans: Line, columns: number): Line {
   if (measureLine(spans) <= columns) return spans;
   const fitting: Span[] = [];
@@ -126,11 +118,6 @@ export function wrapSpans(pieces: readonly Span[], columns: number, gap = '   ')
 export function fitLine(spans: Line, columns: number): Line {
   const truncated = truncateLine(spans, columns);
   return [...truncated, span(' '.repeat(Math.max(0, columns - measureLine(truncated))))];
-}
-
-/** Truncates or pads to exactly `count` lines, and truncates each line to `columns`. */
-export function fitLines(lines: readonly Line[], count: number, columns: number): readonly Line[] {
-  return Array.from({ length: count }, (_, i) => truncateLine(lines[i] ?? EMPTY_LINE, columns));
 }
 
 export function measureLine(spans: Line): number {

@@ -1,5 +1,5 @@
 import { getKeyName, type Key, type KeyHelp } from './keys.ts';
-import { justifyLine, type Line, line, span, type TerminalSize } from './line.ts';
+import { type Line, span, type TerminalSize } from './line.ts';
 import { wrapParagraph } from './text-width.ts';
 
 /** A text that fills the screen, such as the help. It scrolls if it is too long. */
@@ -11,21 +11,9 @@ export interface PageText {
   readonly keyHints: { readonly scroll: string; readonly back: string };
 }
 
-export type Page = PageText;
-
 /** Returns the largest scroll position that leaves no blank space below the text. */
 export function getPageScrollMax(page: PageText, size: TerminalSize): number {
   return Math.max(0, page.lines.length - measurePage(size).rows);
-}
-
-/** Renders the page from line `top` on. The last line is `status`, or else the key hints. */
-export function renderPage(page: PageText, size: TerminalSize, top: number, status?: Line): readonly Line[] {
-  const { lines, legend, keyHints } = page;
-  const shown = lines.slice(top, top + measurePage(size).rows);
-  const fitsOnScreen = shown.length === lines.length;
-  const position = fitsOnScreen ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
-  const keyHint = fitsOnScreen ? keyHints.back : `${keyHints.scroll}, ${keyHints.back}`;
-  return [...shown, ...legend, status ?? justifyLine(line(keyHint, 'dim'), position, size.columns)];
 }
 
 /** Returns the first visible line after a key press, or undefined if the key does not scroll. */

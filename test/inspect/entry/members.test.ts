@@ -1,0 +1,65 @@
+import { expect, it } from 'vitest';
+import { MemberHistory } from '../../../src/inspect/entry/members.ts';
+import type { ForeignMember } from '../../../src/inspect/systems/foreign-entry.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { decodePayload, encodePayload } from '../../../src/raft/model/entry.ts';
+import { entriesOf } from '../entries.ts';
+
+const LONG_ID = '9712652715133124761';
+
+function createHistory(): MemberHistory {
+  const history = new MemberHistory();
+  for (const id of '1234') history.names.set(id, `node${id}`);
+  return history;
+}
+
+/** Each character of `voters`, `learners` and `oldVoters` is a member's id. */
+function describeAt(history: MemberHistory, index: number, voters: string, learners = '', oldVoters?: string): string {
+  const toMembers = (ids: string) => [...ids].map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
+  const configuration = {
+    voters: toMembers(voters),
+    learners: toMembers(learners),
+    oldVoters: oldVoters === undefined ? null : toMembers(oldVoters),
+  };
+  const command = encodePayload({ kind: 'configuration', configuration });
+  history.observe(index, command);
+  return history.describe(BigInt(index), decodePayload(command), 100);
+}
+
+it('describes each configuration by what it changes', () => {
+  const history = createHistory();
+  expect(describeAt(history, 1, '12', '3')).toBe('add node3 as a learner');
+  expect(describeAt(history, 2, '12', '34')).toBe('add node4 as a learner');
+  expect(describeAt(history, 3, '13', '4', '12')).toBe('add node3 as a voter, remove node2 (joint consensus)');
+  expect(describeAt(history, 4, '13', '4')).toBe('2 voters: node1, node3; 1 learner: node4');
+  expect(describeAt(history, 5, '13')).toBe('remove node4');
+});
+
+it('claims no change of learners after a gap in the log', () => {
+  const history = createHistory();
+  describeAt(history, 1, '1', '2');
+  expect(describeAt(history, 3, '1', '3')).toBe('1 voter: node1; 1 learner: node3');
+});
+
+it('shortens the id of a member without a name', () => {
+  const member = { id: nodeId(LONG_ID), url: null, incarnation: null };
+  expect(createHistory().formatName(member)).toBe('971265…');
+  expect(createHistory().formatName({ ...member, url: 'https://10.0.0.6:7600' })).toBe('10.0.0.6:7600');
+});
+
+it('names the member in the lock of a rolling restart', () => {
+  const [entry] = entriesOf([
+    [1, { session: 1, sequence: 1, text: '{"op":"release","lease":6,"lock":"raft/stop/4/1"}' }],
+  ]);
+  const payload = decodePayload(entry?.command ?? new Uint8Array());
+  expect(createHistory().describe(1n, payload, 100)).toBe('release lease 6 of lock "raft/stop/<node4>/1"');
+});
+
+it('names a member of etcd once an entry has introduced it', () => {
+  const history = new MemberHistory();
+  const describe = (description: string, member: ForeignMember) =>
+    history.describe(1n, { kind: 'foreign', shownKind: 'configuration', changes: [], description, member }, 100);
+  expect(describe('remove member 3a1c', { id: '3a1c' })).toBe('remove member 3a1c');
+  expect(describe('add member 3a1c (cp3)', { id: '3a1c', name: 'cp3' })).toBe('add member cp3');
+  expect(describe('remove member 3a1c', { id: '3a1c' })).toBe('remove member cp3');
+});
