@@ -69,7 +69,7 @@ async function measure(log: string): Promise<void> {
 async function measureLargeValues(log: string): Promise<void> {
   const terminal = new PtyTerminal(['log', 'inspect', log], { columns: 120, rows: 40 });
   const withEffect = (index: number) =>
-    new RegExp(`>.* ${index} .* put "[\\s\\S]*── index ${index},[\\s\\S]*next \\(c\\): index`);
+    new RegExp(`>.* ${index} .* put "[\\s\\S]*╭ index ${index},[\\s\\S]*next \\(c\\): index`);
   try {
     await timed('open, until all is indexed', terminal, '', /put "[\s\S]*row 1 of \d{3}/);
     await timed('jump to an index (:)', terminal, ':20\r', withEffect(20));

@@ -81,13 +81,11 @@ const cases: fc.Arbitrary<Case> = fc.record({
 
 function expectWhole(screen: Inspected): void {
   const { size: now, cursor, listTop } = screen.state;
-  expect(screen.lines).toHaveLength(Math.max(1, now.rows - 1));
-  for (const line of screen.lines) {
-    const text = line.map((part) => part.text).join('');
-    expect(measureText(text)).toBeLessThanOrEqual(now.columns);
-    // Nothing out of the file may move the cursor of the terminal.
-    expect(text).not.toMatch(/\p{Cc}/u);
-  }
+  const rows = screen.frame.split('\n');
+  expect(rows).toHaveLength(now.rows);
+  for (const row of rows) expect(measureText(row)).toBeLessThanOrEqual(now.columns);
+  // Nothing out of the file may move the cursor of the terminal.
+  for (const { text } of screen.lines.flat()) expect(text).not.toMatch(/\p{Cc}/u);
   expect(cursor).toBeLessThan(Math.max(1, screen.rowCount));
   expect(listTop).toBeLessThanOrEqual(cursor);
 }

@@ -22,7 +22,7 @@ describe('a filter', () => {
     await using dir = await TempDir.make();
     const screen = await Inspected.open(await dir.write('a.log', puts(5000)), SIZE);
     await screen.press(':2500<enter>&k\\d*00 <enter>');
-    expect(screen.frame).toMatch(/^node\.log {2}&k\\d\*00 +50 of 5,000 entries, no damage$/m);
+    expect(screen.frame).toMatch(/^╭ node\.log {2}&k\\d\*00 [ ─]+50 of 5,000 entries, no damage ╮$/m);
     expect(screen.at).toBe('2500');
     for (const [keys, index] of [
       ['k', '2400'],
@@ -53,7 +53,7 @@ describe('a filter', () => {
     bytes[200] = (bytes[200] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
     await screen.press('f&k(8|40) <enter>');
-    expect(screen.frame).toMatch(/1 of 29 entries, 1 damage$/m);
+    expect(screen.frame).toMatch(/1 of 29 entries, 1 damage ╮$/m);
     expect(screen.frame).toMatch(/!! checksum-mismatch[\s\S]*put "k8"/);
     await appendFile(`${dir.path}/a.log`, puts(20, 31));
     await screen.update();
@@ -62,7 +62,7 @@ describe('a filter', () => {
     await dir.write('a.log', puts(10));
     await screen.update();
     expect(screen.at).toBe('8');
-    expect(screen.frame).toMatch(/1 of 10 entries, no damage$/m);
+    expect(screen.frame).toMatch(/1 of 10 entries, no damage ╮$/m);
     screen.close();
   });
 

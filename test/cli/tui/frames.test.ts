@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { measureText } from '../../../src/cli/tui/screen/text-width.ts';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -45,9 +46,9 @@ describe('the frames of the inspector', () => {
         damage: 'e',
         'detail-of-damage': '<enter>',
         list: '<enter>',
-        'session-as-text': '<enter>:4<enter>x',
-        json: ':9<enter>',
-        end: 'xG',
+        'session-as-hex': '<enter>:4<enter>x',
+        json: 'x:9<enter>',
+        end: 'G',
         state: ':4<enter>s',
         'state-behind-damage': 'Gk',
         'state-again': 's:4<enter>s',
@@ -58,10 +59,9 @@ describe('the frames of the inspector', () => {
       };
       for (const [step, keys] of Object.entries(steps)) {
         await inspected.press(keys);
-        expect(inspected.lines).toHaveLength(rows - 1);
-        for (const line of inspected.lines) {
-          expect(Array.from(line.map(({ text }) => text).join('')).length).toBeLessThanOrEqual(columns);
-        }
+        const lines = inspected.frame.split('\n');
+        expect(lines).toHaveLength(rows);
+        for (const line of lines.slice(0, -1)) expect(measureText(line)).toBe(columns);
         expectFrame(`${name}-${step}`, inspected.frame);
       }
       inspected.close();
@@ -77,7 +77,7 @@ describe('the frames of the inspector', () => {
     const inspected = await Inspected.open(await dir.write('tour.log', tour()), { columns, rows });
     await inspected.press(pane === 'detail' ? ':4<enter><enter>s' : ':4<enter>s');
     expectFrame(`${columns}x${rows}-state-alone`, inspected.frame);
-    expect(inspected.frame.split('\n').at(-1)).toMatch(/^row \d+ of/);
+    expect(inspected.frame.split('\n').at(-1)).toMatch(/q quit$/);
     inspected.close();
   });
 

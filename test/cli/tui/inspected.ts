@@ -6,7 +6,11 @@ import {
   type InspectorEvent,
   type InspectorState,
 } from '../../../src/cli/tui/inspector/inspector-state.ts';
-import { measureScreen, renderInspectorScreen } from '../../../src/cli/tui/inspector/inspector-view.ts';
+import {
+  buildInspectorView,
+  measureScreen,
+  renderInspectorScreen,
+} from '../../../src/cli/tui/inspector/inspector-view.tsx';
 import { RowFilter } from '../../../src/cli/tui/inspector/row-filter.ts';
 import {
   type InspectorData,
@@ -14,8 +18,8 @@ import {
   type ScreenContent,
 } from '../../../src/cli/tui/inspector/screen-content.ts';
 import { KvStateLoader } from '../../../src/cli/tui/inspector/state-loader.ts';
-import type { TerminalSize } from '../../../src/cli/tui/screen/line.ts';
-import { type Line, toPlainText } from '../../../src/cli/tui/screen/line.ts';
+import { renderRows } from '../../../src/cli/tui/screen/canvas.ts';
+import type { Line, TerminalSize } from '../../../src/cli/tui/screen/line.ts';
 import { FilteredLog } from '../../../src/inspect/browse/filtered-log.ts';
 import { findRowByTime } from '../../../src/inspect/browse/find-time.ts';
 import type { Indexer } from '../../../src/inspect/browse/log-indexer.ts';
@@ -160,8 +164,10 @@ export class Inspected {
     return this.#rows.rows.rowCount;
   }
 
+  /** The styled text inside the panels. */
   get lines(): readonly Line[] {
-    return renderInspectorScreen(this.state, this.#shown());
+    const { list, detail, side } = buildInspectorView(this.state, this.#shown());
+    return [list, detail, side].flatMap((panel) => (Array.isArray(panel?.children) ? panel.children : []));
   }
 
   #shown(): InspectorData {
@@ -185,7 +191,10 @@ export class Inspected {
   }
 
   get frame(): string {
-    return this.lines.map(toPlainText).join('\n');
+    return renderRows(
+      renderInspectorScreen(buildInspectorView(this.state, this.#shown())),
+      this.state.size.columns,
+    ).join('\n');
   }
 
   /** The index of the entry that one is at, or the kind of damage. */

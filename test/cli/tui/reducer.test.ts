@@ -149,10 +149,10 @@ describe('the keys of the inspector', () => {
     const damagedAt = 2 * (bytes.length / 5) + 30;
     bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
-    const bar = () => screen.lines.slice(2, 8).map((line) => toPlainText(line).slice(0, 4));
-    expect(bar()).toEqual(['█░ >', '│░  ', '│!  ', '│░  ', '│░  ', '']);
+    const bar = () => screen.lines.slice(1, 6).map((line) => toPlainText(line).replace(/^(.).*(.)$/, '$1$2'));
+    expect(bar()).toEqual(['>█', ' │', ' !', ' │', ' │']);
     await screen.press('e');
-    expect(bar()).toEqual(['│░  ', '│░  ', '█! >', '│░  ', '│░  ', '']);
+    expect(bar()).toEqual([' │', ' │', '>!', ' │', ' │']);
   });
 
   it('say where the log ends to whoever goes beyond, unless damage may hold more', async () => {
@@ -175,7 +175,7 @@ describe('the keys of the inspector', () => {
     await screen.press('G');
     expect(screen.at).toBe('zero-tail');
     expect(screen.frame).not.toContain('!');
-    expect(screen.frame).toContain('── zeros at offset 101793');
+    expect(screen.frame).toMatch(/╭ zeros [\s\S]*╰ offset 101793/);
   });
 
   it('take an offset in decimal or hexadecimal, also in the middle of a frame', async () => {
@@ -276,15 +276,15 @@ describe('the keys of the inspector', () => {
     }
     for (const [, what] of INSPECTOR_KEY_HELP)
       for (const word of what.split(' ')) expect(shown.join('\n')).toContain(word);
-    expect(screen.frame).toMatch(/^q +quit$/m);
+    expect(screen.frame).toMatch(/^│ q +quit /m);
     await screen.press('g');
     expect(screen.state.helpTop).toBe(0);
     await screen.press('<pgdn><pgup>');
     expect(screen.state.helpTop).toBe(0);
     await screen.press('<end>');
-    expect(screen.frame).toMatch(/^q +quit$/m);
+    expect(screen.frame).toMatch(/^│ q +quit /m);
     await screen.tell({ type: 'resized', size: { columns: 200, rows: 60 } });
-    expect(screen.frame).toMatch(/^↑ ↓ {2}j k/);
+    expect(screen.frame).toMatch(/^│ ↑ ↓ {2}j k/m);
     await screen.press('z');
     expect(screen.state.helpTop).toBeUndefined();
   });
@@ -347,12 +347,12 @@ describe('the keys of the inspector', () => {
     ] as const) {
       const screen = await Inspected.open(path, { columns, rows });
       const isSplit = rows > 10;
-      await screen.press(isSplit ? 'J' : '<enter>J');
+      await screen.press(isSplit ? 'xJ' : '<enter>xJ');
       expect(screen.state.detailTop).toBe(1);
       await screen.press('J'.repeat(300));
-      expect(screen.frame).toMatch(/^000003(e0|f0|fc) {2}/m);
+      expect(screen.frame).toMatch(/│ 000003(e0|f0|fc) {2}/);
       await screen.press('K'.repeat(300));
-      expect(screen.frame).toMatch(/^CRC /m);
+      expect(screen.frame).toMatch(/│ CRC /);
     }
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createInspectorState } from '../../../src/cli/tui/inspector/inspector-state.ts';
 import { readScreenContent } from '../../../src/cli/tui/inspector/screen-content.ts';
+import { toPlainText } from '../../../src/cli/tui/screen/line.ts';
 import { LogIndexer } from '../../../src/inspect/browse/log-indexer.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -18,8 +19,8 @@ describe('the list', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir, `put k ${'v'.repeat(200)}`, 120);
     const [, heading = '', row = ''] = screen.frame.split('\n');
-    expect(heading).toHaveLength(heading.indexOf('command') + 'command'.length);
-    expect(heading.indexOf('command')).toBeLessThan(60);
+    expect(heading).toMatch(/ entry +│$/);
+    expect(heading.indexOf('entry')).toBeLessThan(60);
     expect(row).toHaveLength(120);
     screen.close();
   });
@@ -28,9 +29,9 @@ describe('the list', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir, `put k ${'a'.repeat(1000)}END`, 80);
     await screen.press('<right>');
-    expect(screen.frame).toContain('command from column 41 (←)');
+    expect(screen.frame).toContain('entry from column 39 (←)');
     await screen.press('<right>'.repeat(50));
-    expect(screen.frame).toMatch(/a+END"$/m);
+    expect(screen.frame).toMatch(/a+END" /);
     await screen.press('<left>'.repeat(50));
     expect(screen.frame).toContain('put "k" = "aaa');
     screen.close();
@@ -39,12 +40,12 @@ describe('the list', () => {
 
 it('the detail has JSON indented, unless the user wants the bytes', async () => {
   await using dir = await TempDir.make();
-  const screen = await inspected(dir, JSON.stringify({ op: 'put', key: 'k', value: '{"a":{"b":1}}' }), 80);
-  expect(screen.frame).toMatch(/^k:\n\{\n {2}"a": \{\n {4}"b": 1\n/m);
+  const screen = await inspected(dir, JSON.stringify({ op: 'put', key: 'k', value: '{"a":{"b":1}}' }), 160);
+  expect(screen.lines.map(toPlainText).join('\n')).toMatch(/^k:\n\{\n {2}"a": \{\n {4}"b": 1\n/m);
   await screen.press('x');
-  expect(screen.frame).toMatch(/^00000000 {2}/m);
+  expect(screen.frame).toMatch(/│ 00000000 {2}/);
   await screen.press('x');
-  expect(screen.frame).toMatch(/^k:$/m);
+  expect(screen.frame).toMatch(/│ k: /);
   screen.close();
 });
 

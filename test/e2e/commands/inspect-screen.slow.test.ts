@@ -25,15 +25,11 @@ describe('raft log inspect on a terminal', () => {
 
   it('erases before a changed line: after a full one, terminals remove its last character', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(/299 entries, 1 damage$/m);
-    // Until Ink is loaded, whole frames are painted.
-    for (let move = 0; !terminal.raw.includes('\u001b[K'); move++) {
-      const index = 222 + (move % 2);
-      terminal.type(`:${index}\r`);
-      await terminal.shows(at(index));
-    }
-    const [before, ...erased] = terminal.raw.split('\u001b[K');
-    for (const text of [before, ...erased.slice(0, -1)]) expect(text?.endsWith('\u001b[1G')).toBe(true);
+    await terminal.shows(/299 entries, 1 damage ╮$/m);
+    terminal.type(':222\r');
+    await terminal.shows(at(222));
+    expect(terminal.raw).not.toContain('\u001b[K');
+    expect(terminal.lines.slice(0, -1).filter((line) => !/[╮│╯]$/.test(line))).toEqual([]);
   });
 
   it('draws anew after a resize, also to a size that is too small and back', async () => {
@@ -50,7 +46,7 @@ describe('raft log inspect on a terminal', () => {
       // The terminal itself moves the old lines about: only the whole frame is the new one.
       await terminal.shows((text) => {
         const lines = text.split('\n');
-        const isFramed = /299 entries, 1 damage$/.test(lines[0] ?? '') && /^row 299 of 300/.test(lines[rows - 2] ?? '');
+        const isFramed = /299 entries, 1 damage ╮/.test(lines[0] ?? '') && /q quit/.test(lines[rows - 1] ?? '');
         return isFramed && lines[0]?.length === columns && at(299).test(text);
       });
     }
@@ -64,7 +60,7 @@ describe('raft log inspect on a terminal', () => {
 
   it('is stopped by Ctrl-Z with the terminal as it was, and continues where it was', async () => {
     const terminal = inspect(damagedLog(), [], { hasJobs: true });
-    await terminal.shows(/299 entries, 1 damage$/m);
+    await terminal.shows(/299 entries, 1 damage ╮$/m);
     terminal.type(':7\r');
     await terminal.shows(at(7));
     terminal.type('\u001a');
@@ -96,8 +92,9 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(at(3));
     append(4, [4, 'put last 4']);
     await terminal.shows(at(4));
-    await terminal.shows(/── index 4, term 1, offset 0 of 0{19}4\.log/);
-    await terminal.shows(/4 entries, no damage$/m);
+    terminal.type('x');
+    await terminal.shows(/╭ index 4, term 1 [\s\S]*╰ offset 0 of 0{19}4\.log/);
+    await terminal.shows(/4 entries, no damage ╮$/m);
 
     terminal.type('s');
     await terminal.shows(/after index 4: 4 keys [\s\S]*new "last" = "4"/);
@@ -113,7 +110,7 @@ describe('raft log inspect on a terminal', () => {
   it('shows what was chosen alone, and sends no colours if it is asked not to', async () => {
     const args = ['--where', 'key.endsWith("99")'];
     const terminal = inspect(damagedLog(), args, { env: { NO_COLOR: '1' } });
-    await terminal.shows(/^\S*node\.log {2}--where 'key.* 3 of 299 entries, 1 damage$/m);
+    await terminal.shows(/^╭ \S*node\.log {2}--where 'key.* 3 of 299 entries, 1 damage ╮$/m);
     await terminal.shows(/put "key99" [\s\S]*!! checksum[\s\S]*put "key199" [\s\S]*put "key299" /);
     terminal.type('e');
     await terminal.shows(/>.*!! checksum-mismatch/);

@@ -12,11 +12,10 @@ function copiedIn({ raw }: { readonly raw: string }): string | undefined {
 describe('raft log inspect on a terminal of 80x24', () => {
   it('shows the log at once, takes keys, and gives the terminal back', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(/299 entries, 1 damage$/m);
+    await terminal.shows(/299 entries, 1 damage ╮$/m);
     await terminal.shows(/noop/);
-    // Anything on the last line would have the screen scroll.
-    expect(terminal.lines.at(-1)).toBe('');
-    expect(terminal.lines.at(-2)).toMatch(/^row 1 of 300/);
+    expect(terminal.lines.at(-1)).toMatch(/\? help {2}q quit/);
+    expect(terminal.text).toMatch(/^╰ row 1 of 300/m);
 
     for (const [keys, shown] of [
       ['jj', at(3)],
@@ -42,8 +41,8 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ["''", at(270)],
       ['?', /other keys go back/],
       ['z', at(270)],
-      ['&key1\\d9 \r', /10 of 299 entries, 1 damage$/m],
-      ['&\r', /^\S+ +299 entries, 1 damage$/m],
+      ['&key1\\d9 \r', /10 of 299 entries, 1 damage ╮$/m],
+      ['&\r', /^╭ \S+ ─+ 299 entries, 1 damage ╮$/m],
       ['f', /following/],
     ] as const) {
       terminal.type(keys);
@@ -58,20 +57,22 @@ describe('raft log inspect on a terminal of 80x24', () => {
     const terminal = inspect(damagedLog());
     await terminal.shows(at(1));
     terminal.type(':7\r');
-    await terminal.shows(/key-value: put "key7" = "value"/);
+    await terminal.shows(/^│ put "key7" = "value"/m);
     terminal.type('y');
     await terminal.shows(/^Copied 5 characters: the value of key7 /m);
     expect(copiedIn(terminal)).toBe('value');
-    expect(terminal.text).toMatch(/CRC \d+\.\.\d+ [0-9a-f]{8} ok/);
-    expect(terminal.text).toMatch(/^[0-9a-f]{8} {2}.*\.put key7$/m);
+    expect(terminal.text).not.toContain('CRC');
+    terminal.type('x');
+    await terminal.shows(/CRC \d+\.\.\d+ [0-9a-f]{8} ok/);
+    await terminal.shows(/^│ [0-9a-f]{8} {2}.*\.put key7 │$/m);
     terminal.type('\r');
     await terminal.shows((text) => text.includes('put "key7"') && !/index +term/.test(text));
     terminal.type('x');
-    await terminal.shows(/^put key7 value$/m);
+    await terminal.shows(/^│ created: "value"/m);
     terminal.type('s');
     await terminal.shows(/after index 7: 6 keys [\s\S]*new "key7" = "value"[\s\S]*\* key7 = value/);
     terminal.type('s');
-    await terminal.shows((text) => /^put key7 value$/m.test(text) && !text.includes('after index'));
+    await terminal.shows((text) => /^│ created: "value"/m.test(text) && !text.includes('after index'));
     terminal.type('\r');
     await terminal.shows(at(7));
     terminal.type('\u0003');
@@ -81,18 +82,21 @@ describe('raft log inspect on a terminal of 80x24', () => {
 
   it('tells what happened to a key, and goes from change to change', async () => {
     const terminal = inspect(fixturePath('etcd/kubernetes'));
-    await terminal.shows(/61 entries, no damage$/m);
+    await terminal.shows(/61 entries, no damage ╮$/m);
     for (const [keys, shown] of [
       [
         ':12\r',
-        /^created: Pod, nginx:1.25, Pending\nno earlier change in the log {3}next \(c\): index 13, <1 s after$/m,
+        /^│ created: Pod, nginx:1.25, Pending +│\n│ no earlier change in the log {3}next \(c\): index 13, <1 s after /m,
       ],
-      [']', /^phase: Pending -> Running\nprevious change \(C\): index 12, <1 s before {3}next \(c\): index 28/m],
-      ['c', /^DELETED\nprevious change \(C\): index 13, ~3.5 s before {3}no later change$/m],
+      [
+        ']',
+        /^│ phase: Pending -> Running +│\n│ previous change \(C\): index 12, <1 s before[ │\n]+next \(c\): index 28/m,
+      ],
+      ['c', /^│ DELETED +│\n│ previous change \(C\): index 13, ~3.5 s before[ │\n]+no later change /m],
       ['c', /^No later change of this key in the log\.$/m],
       ['C', at(13)],
       ['[', at(12)],
-      [':26\r', /^not changed: its condition was false$/m],
+      [':26\r', /^│ not changed: its condition was false /m],
       [':1999-01-01\r', at(1)],
       [':5\rc', /^This row changes no key\.$/m],
     ] as const) {

@@ -1,146 +1,112 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
-import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
-import { findDefinedOperation, parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import { type AnyPayload, getPayloadTimeMs } from '../../../inspect/entry/payload.ts';
+import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
+import type { MemberHistory } from '../../../inspect/entry/members.ts';
 import {
-  formatTextPreview,
-  parseJsonObjectOrArray,
-  renderIndentedJson,
-  renderValueLines,
-} from '../../../inspect/entry/preview.ts';
+  type AnyPayload,
+  getPayloadKind,
+  getPayloadTimeMs,
+  listTransactionChanges,
+} from '../../../inspect/entry/payload.ts';
+import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
-import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatLocalTime, formatUtcTime } from '../../../lib/sys/format-time.ts';
-import { pluralize } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
-import { type Line, line, span } from '../screen/line.ts';
+import { type Line, span } from '../screen/line.ts';
 
 /** The rest of a longer text would not be visible in any terminal. */
 export const FIELD_CHARACTERS_MAX = 2_000;
 
-/** Renders an entry as labelled fields. `caller` is the client that sent it, if known. */
-export function renderEntrySummary(payload: AnyPayload, caller: string | undefined): readonly Line[] {
-  const lines = renderPayload(payload);
-  return caller === undefined ? lines : [renderField('caller', escapeControlCharacters(caller)), ...lines];
+/** A value up to this length is read in the headline, and is not repeated below it. */
+const SHORT_VALUE_CHARACTERS_MAX = 40;
+
+/** Says what an entry does. */
+export function formatHeadline(index: bigint, payload: AnyPayload, members: MemberHistory): string {
+  if (payload.kind === 'noop') return 'noop: the first entry of a leader, which commits entries of earlier terms';
+  if (payload.kind === 'level') return `level ${payload.level}: older versions of raft cannot read what follows`;
+  if (payload.kind === 'unknown') return `unknown kind ${payload.kindByte}: nodes of this version stop here`;
+  return members.describe(index, payload, FIELD_CHARACTERS_MAX) || getPayloadKind(payload);
 }
 
-function renderPayload(payload: AnyPayload): readonly Line[] {
-  switch (payload.kind) {
-    case 'noop':
-      return [
-        line('no-op: the first entry of a leader, which commits entries of earlier terms', 'kind'),
-        ...renderTime(payload),
-      ];
-    case 'configuration':
-      return renderConfiguration(payload.configuration);
-    case 'session': {
-      // `place` holds the command's session id and sequence number, which identify a retry.
-      const { place } = payload;
-      const { session, sequence, acknowledgedBelow } = place;
-      const openedAtText = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
-      return [
-        ...renderTime(payload),
-        renderField('session', `${session}, command ${sequence} in it`),
-        renderField(
-          'client',
-          `has the responses to commands below ${acknowledgedBelow}; session opened at ${openedAtText}`,
-        ),
-        ...renderCommand(payload),
-      ];
-    }
-    case 'command':
-      return renderCommand(payload);
-    case 'level':
-      return [
-        line(`level ${payload.level}: older versions of raft cannot read what follows`, 'kind'),
-        ...renderTime(payload),
-      ];
-    case 'foreign':
-      return [renderField(payload.shownKind, payload.description)];
-    case 'unknown':
-      return [renderField('unknown', `kind ${payload.kindByte}: nodes of this version stop here`)];
-    default:
-      return assertNever(payload, 'kind of entry');
-  }
-}
-
-/** Renders the content of an entry as text. A JSON command or value is pretty-printed. */
-export function renderEntryText(payload: AnyPayload): readonly string[] {
-  if (payload.kind === 'configuration') return renderIndentedJson(payload.configuration);
-  // The text of a Nomad message is its type, and then its fields as JSON.
-  if (payload.kind === 'foreign' && payload.nomad !== undefined)
-    return renderValueLines(payload.nomad.formatMessage().replace(/^.*?: /, ''));
-  if (payload.kind === 'foreign') return renderForeignValues(payload.changes);
-  if (!('command' in payload)) return [];
-  const jsonWrite = findJsonValueWrite(payload);
-  if (jsonWrite !== undefined)
-    return [escapeControlCharacters(`${jsonWrite.key}:`), ...renderValueLines(jsonWrite.value)];
-  return renderValueLines(decodeUtf8(payload.command));
-}
-
-/** Whether an entry reads better as text than as hex: it is JSON, or it writes a JSON or decoded value. */
-export function shouldShowAsText(payload: AnyPayload): boolean {
-  if (payload.kind === 'foreign')
-    return (
-      payload.nomad !== undefined ||
-      payload.changes.some(({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined)
-    );
-  if (!('command' in payload)) return false;
-  if (parseKvPayload(payload) !== null) return findJsonValueWrite(payload) !== undefined;
-  return parseJsonObjectOrArray(tryDecodeUtf8(payload.command) ?? '') !== undefined;
-}
-
-/** Returns the key and value that an entry writes, if the value is JSON. */
-function findJsonValueWrite(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
-  const command = parseKvPayload(payload);
-  if (command === null || !('value' in command) || command.value === null) return undefined;
-  const { key, value } = command;
-  return parseJsonObjectOrArray(value) === undefined ? undefined : { key, value };
-}
-
-function renderForeignValues(changes: readonly RequestedChange[]): readonly string[] {
-  return changes
-    .filter(({ value }) => value !== '')
-    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...renderValueLines(text)]);
-}
-
-function renderCommand(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
-  const command = parseKvPayload(payload);
-  if (command !== null) return [renderField('key-value', formatKvCommand(command))];
-  const text = tryDecodeUtf8(payload.command);
-  if (text === undefined) return [renderField('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
-  if (findDefinedOperation(payload) !== undefined) return [renderField('command', text)];
-  const json = parseJsonObjectOrArray(text);
-  return [json === undefined ? renderField('text', text) : renderField('JSON', JSON.stringify(json))];
-}
-
-function renderConfiguration({ voters, oldVoters, learners }: Configuration): readonly Line[] {
-  const heading =
-    oldVoters === null
-      ? 'configuration'
-      : 'joint configuration: decisions need a majority of the old and of the new voters';
+/** Renders the members of a configuration, or the time of an entry and the client that sent it. */
+export function renderEntryFields(
+  payload: AnyPayload,
+  caller: string | undefined,
+  members: MemberHistory,
+): readonly Line[] {
+  if (payload.kind === 'configuration')
+    return renderMembers(payload.configuration, (member) => `${members.formatName(member)}  ${member.url ?? ''}`);
+  const timeMs = getPayloadTimeMs(payload);
   return [
-    line(heading, 'kind'),
-    ...(oldVoters ?? []).map((member) => renderField('old voter', formatMember(member))),
-    ...voters.map((member) => renderField('voter', formatMember(member))),
-    ...learners.map((member) => renderField('learner', formatMember(member))),
+    ...(timeMs === undefined ? [] : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)]),
+    ...(caller === undefined ? [] : [renderField('caller', caller)]),
   ];
 }
 
-function renderTime(payload: AnyPayload): readonly Line[] {
-  const timeMs = getPayloadTimeMs(payload);
-  return timeMs === undefined ? [] : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
+/** Renders what goes with the hex dump: the ids of members, and the place of a command in its client's session. */
+export function renderRawFields(payload: AnyPayload): readonly Line[] {
+  if (payload.kind === 'configuration') return renderMembers(payload.configuration, formatMemberId);
+  if (payload.kind === 'foreign' && payload.member !== undefined) return [renderField('member', payload.member.id)];
+  if (payload.kind !== 'session') return [];
+  const { place } = payload;
+  const openedAt = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
+  return [
+    renderField('session', `${place.session}, command ${place.sequence}`),
+    renderField('opened', `at ${openedAt}; responses below ${place.acknowledgedBelow} acknowledged`),
+  ];
+}
+
+/** Renders the value or the command of an entry, unless the headline shows it. JSON is pretty-printed. */
+export function renderEntryText(payload: AnyPayload): readonly string[] {
+  // The text of a Nomad message is its type, and then its fields as JSON.
+  if (payload.kind === 'foreign' && payload.nomad !== undefined)
+    return renderValueLines(payload.nomad.formatMessage().replace(/^.*?: /, ''));
+  if (payload.kind === 'foreign') return renderValues(payload.changes);
+  if (!('command' in payload)) return [];
+  const command = parseKvPayload(payload);
+  if (command === null) return [decodeUtf8(payload.command)].filter(needsOwnLines).flatMap(renderValueLines);
+  return renderValues(
+    'value' in command ? [{ ...command, value: command.value ?? '' }] : listTransactionChanges(command),
+  );
+}
+
+/** Whether an entry has no better form than hex: its kind is unknown, or its command is not text. */
+export function isBinary(payload: AnyPayload): boolean {
+  return (
+    getPayloadKind(payload) === 'unknown' || ('command' in payload && tryDecodeUtf8(payload.command) === undefined)
+  );
+}
+
+function needsOwnLines(text: string): boolean {
+  return text.length > SHORT_VALUE_CHARACTERS_MAX || text.includes('\n') || parseJsonObjectOrArray(text) !== undefined;
+}
+
+function renderValues(changes: readonly RequestedChange[]): readonly string[] {
+  return changes
+    .filter(({ value, text = value }) => needsOwnLines(text))
+    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...renderValueLines(text)]);
+}
+
+function renderMembers(
+  { voters, oldVoters, learners }: Configuration,
+  format: (member: Member) => string,
+): readonly Line[] {
+  return Object.entries({ 'old voter': oldVoters ?? [], voter: voters, learner: learners }).flatMap(([role, members]) =>
+    members
+      .map(format)
+      .sort()
+      .map((text) => renderField(role, text)),
+  );
 }
 
 /** A member's incarnation is the random id of its data directory. */
-function formatMember({ id, url, incarnation }: Member): string {
+function formatMemberId({ id, url, incarnation }: Member): string {
   return [id, url ?? 'in the same process', ...(incarnation === null ? [] : [`incarnation ${incarnation}`])].join('  ');
 }
 
 function renderField(name: string, text: string): Line {
-  return [span(`${name}: `, 'kind'), span(formatTextPreview(text, FIELD_CHARACTERS_MAX))];
+  return [span(`${name} `.padEnd('old voter '.length), 'dim'), span(formatTextPreview(text, FIELD_CHARACTERS_MAX))];
 }

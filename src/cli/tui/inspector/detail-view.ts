@@ -3,33 +3,41 @@
 
 import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '../../../inspect/browse/row-content.ts';
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
+import type { MemberHistory } from '../../../inspect/entry/members.ts';
 import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
-import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans, wrapToLines } from '../screen/line.ts';
+import {
+  EMPTY_LINE,
+  type Line,
+  line,
+  type Span,
+  type Style,
+  span,
+  type TerminalSize,
+  wrapSpans,
+  wrapToLines,
+} from '../screen/line.ts';
 import { splitAtWidth } from '../screen/text-width.ts';
-import { renderEntrySummary, renderEntryText, shouldShowAsText } from './describe-entry.ts';
+import { formatHeadline, isBinary, renderEntryFields, renderEntryText, renderRawFields } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import type { EntryEffect } from './history-loader.ts';
-import { renderEntryEffect } from './history-view.ts';
+import { renderEntryEffect, wrapAndTruncate } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow, renderDamage } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
   readonly title: string;
+  /** The place of the row in its file, for a hex dump. */
+  readonly location?: string;
   readonly lines: readonly Line[];
   /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;
   readonly format: DetailFormat;
-}
-
-export interface PaneSize {
-  readonly rows: number;
-  readonly columns: number;
 }
 
 /** Renders the pane for the selected row. `bytes` and `entryEffect` are undefined until the row has been read. */
@@ -37,24 +45,24 @@ export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
   { bytes, entryEffect }: Pick<InspectorData, 'bytes' | 'entryEffect'>,
-  { rows, columns }: PaneSize,
+  { rows, columns }: TerminalSize,
 ): DetailPane {
-  const blankPane = { lines: createBlankLines(rows), lineCount: 0, format: 'hex' } as const;
-  if (log.rowCount === 0) return { title: 'nothing here', ...blankPane };
+  const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
+  if (log.rowCount === 0) return { title: 'No entry', ...blankPane };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
   const title = formatTitle(row, state.indexName);
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
   const { headerLines, body, format } =
     row.type === 'damage'
       ? buildDamageDetail(row, bytes, describeNeighbours(log, state), columns)
-      : buildEntryDetail(row, bytes, entryEffect, state, columns);
+      : buildEntryDetail(row, bytes, { entryEffect, members: log.members }, state, columns);
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
   const shownHeader = headerLines.slice(firstLine, firstLine + rows);
   const firstBodyLine = Math.max(0, firstLine - headerLines.length);
   const shownBody = body.renderRange(firstBodyLine, firstBodyLine + rows - shownHeader.length);
-  const lines = [...shownHeader, ...shownBody];
-  return { title, lines: [...lines, ...createBlankLines(rows - lines.length)], lineCount, format };
+  const location = format === 'hex' ? `offset ${row.offset} of ${row.segment.name}` : '';
+  return { title, location, lines: [...shownHeader, ...shownBody], lineCount, format };
 }
 
 /** The content of the pane: header lines, then a hex dump or text. */
@@ -75,49 +83,58 @@ const SECRETS_MASKED_NOTE = 'Secrets are masked, so later bytes have other offse
 /** The selected entry is cached, because a large one is slow to decode and each keystroke redraws the pane. */
 const entryContents = new WeakMap<RowBytes, ReturnType<typeof decodeEntryContent>>();
 
-function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: boolean) {
+function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: boolean, members: MemberHistory) {
   const unmaskedEntry = decodeRowEntry(rowBytes);
   if (unmaskedEntry === undefined) return undefined;
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, rowBytes.row.segment);
   const payload = decodeEntryPayload(entry);
-  const summary = renderEntrySummary(payload, findEntryCaller(entry));
-  const format: DetailFormat = shouldShowAsText(payload) ? 'text' : 'hex';
-  return { unmaskedEntry, entry, summary, format, text: renderEntryText(payload) };
+  return {
+    unmaskedEntry,
+    entry,
+    headline: formatHeadline(rowBytes.row.index, payload, members),
+    fields: renderEntryFields(payload, findEntryCaller(entry), members),
+    rawFields: renderRawFields(payload),
+    isBinary: isBinary(payload),
+    text: renderEntryText(payload),
+  };
 }
 
 function buildEntryDetail(
   row: IndexedEntry,
   rowBytes: RowBytes,
-  entryEffect: EntryEffect | undefined,
+  { entryEffect, members }: { readonly entryEffect: EntryEffect | undefined; readonly members: MemberHistory },
   { chosenFormat, areSecretsMasked, pattern, indexName }: InspectorState,
   columns: number,
 ): DetailContent {
   const { bytes } = rowBytes;
-  const content = entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked);
+  const content = entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, members);
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes'), format: 'hex' };
   }
   const { unmaskedEntry, entry } = content;
+  const format = chosenFormat ?? (content.isBinary ? 'hex' : 'text');
+  // The headline is cut short only if the lines below it show the rest.
+  const linesMax = format === 'hex' ? 1 : content.text.length > 0 ? 2 : Number.POSITIVE_INFINITY;
+  const headline = wrapAndTruncate(content.headline, columns, linesMax).map((text) => line(text, 'bold'));
+  if (row.isOverwritten === true) headline.push(line('overwritten: a later entry of this log has replaced it', 'note'));
+  const isMasked = entry !== unmaskedEntry;
+  if (format === 'text') {
+    const { summaryLines, diffLines } = renderEntryEffect(entryEffect, columns, indexName);
+    const maskedNote = isMasked ? [line('Secrets are masked. --secrets shows them.', 'note')] : [];
+    const sections = [[...headline, ...summaryLines], diffLines, [...content.fields, ...maskedNote]];
+    const headerLines = sections.flatMap((lines) => (lines.length === 0 ? [] : [...lines, EMPTY_LINE]));
+    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
+    const shownHeader = text.length === 0 ? headerLines.slice(0, -1) : headerLines;
+    return { headerLines: highlightMatches(shownHeader, pattern), body: createTextBody(text, pattern), format };
+  }
   const isNative = entry.foreign === undefined;
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
-  const maskedNote = entry === unmaskedEntry ? [] : wrapToLines(SECRETS_MASKED_NOTE, columns, 'note');
-  const effectLines = renderEntryEffect(entryEffect, columns, indexName);
-  const payloadSummary = highlightMatches(content.summary, pattern);
-  const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
-  const valueDiff = highlightMatches(effectLines.diffLines, pattern);
-  const format = chosenFormat ?? content.format;
-  if (format === 'text') {
-    // The text is what the user came to read, so the metadata goes below it.
-    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
-    const footer = [...maskedNote, ...payloadSummary, ...recordFields];
-    return { headerLines: [...effectSummary, ...valueDiff], body: createTextBody(text, footer, pattern), format };
-  }
-  const maskedBytes = replaceCommand(bytes, unmaskedEntry, entry);
+  const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
   return {
-    headerLines: [...effectSummary, ...recordFields, ...maskedNote, ...payloadSummary, ...valueDiff],
-    body: createHexBody(maskedBytes, row.offset, columns, isNative ? 'frame' : 'bytes'),
+    headerLines: [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields],
+    body: createHexBody(replaceCommand(bytes, unmaskedEntry, entry), row.offset, columns, isNative ? 'frame' : 'bytes'),
     format,
   };
 }
@@ -168,19 +185,19 @@ function renderForeignFields(row: IndexedEntry, { size, crc, foreign }: RowEntry
     ...(crc === undefined ? [] : [span(`checksum ${formatPaddedHex(crc)} ok`, 'crc')]),
     span(`data ${pluralize(size, 'byte')}`, 'size'),
   ];
-  const overwritten = line('overwritten: a later entry of this log has replaced it', 'note');
-  return [...wrapSpans(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];
+  return wrapSpans(pieces, columns);
 }
 
-function createTextBody(text: readonly string[], footer: readonly Line[], pattern: string | undefined): LazyLines {
-  const renderRange = (from: number, to: number) => [
-    ...highlightMatches(
-      text.slice(from, to).map((each) => line(each)),
-      pattern,
-    ),
-    ...footer.slice(Math.max(0, from - text.length), Math.max(0, to - text.length)),
-  ];
-  return { lineCount: text.length + footer.length, renderRange };
+function createTextBody(text: readonly string[], pattern: string | undefined): LazyLines {
+  const renderRange = (from: number, to: number) =>
+    highlightMatches(text.slice(from, to).map(colourFieldName), pattern);
+  return { lineCount: text.length, renderRange };
+}
+
+/** Colours the name in a line of JSON or YAML. */
+function colourFieldName(text: string): Line {
+  const name = /^[\s-]*(?:"[^"]*"|[\w./-]+):(?= |$)/.exec(text)?.[0] ?? '';
+  return [span(name, 'kind'), span(text.slice(name.length))];
 }
 
 function formatPosition({ index, term }: IndexedEntry, indexName: IndexName): string {
@@ -188,13 +205,8 @@ function formatPosition({ index, term }: IndexedEntry, indexName: IndexName): st
 }
 
 function formatTitle(row: IndexedRow, indexName: IndexName): string {
-  const fileLocation = `offset ${row.offset} of ${row.segment.name}`;
-  if (row.type === 'entry') return `${formatPosition(row, indexName)}, ${fileLocation}`;
-  return `${isPreallocated(row) ? 'zeros' : 'damage'} at ${fileLocation}`;
-}
-
-function createBlankLines(count: number): readonly Line[] {
-  return Array.from({ length: Math.max(0, count) }, () => EMPTY_LINE);
+  if (row.type === 'entry') return formatPosition(row, indexName);
+  return isPreallocated(row) ? 'zeros' : 'damage';
 }
 
 const BYTES_PER_LINE_CHOICES = [32, 16, 8, 4] as const;

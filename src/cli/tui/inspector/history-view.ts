@@ -51,8 +51,8 @@ export function renderEntryEffect(
       const { summary, diff } =
         change === undefined ? { summary: describeNoChange(entryEffect), diff: [] } : describeChange(operation, change);
       const tookEffect = change !== undefined && change.refusal == null;
-      const wrappedSummary = wrapAndTruncate(summary, columns);
-      const styledSummary = wrappedSummary.map((text) => line(text, tookEffect ? 'bold' : 'note'));
+      const wrappedSummary = wrapAndTruncate(summary, columns, SUMMARY_LINES_MAX);
+      const styledSummary = wrappedSummary.map((text) => line(text, tookEffect ? 'plain' : 'note'));
       // A diff of at most one removed and one added line would only repeat the summary.
       const isRepetition = diff.length <= 2 && measureText(summary) <= columns && change?.after !== null;
       return {
@@ -65,11 +65,11 @@ export function renderEntryEffect(
   }
 }
 
-function wrapAndTruncate(text: string, columns: number): readonly string[] {
+export function wrapAndTruncate(text: string, columns: number, linesMax: number): readonly string[] {
   const lines = wrapParagraph(text, columns);
-  if (lines.length <= SUMMARY_LINES_MAX) return lines;
-  const last = lines[SUMMARY_LINES_MAX - 1] ?? '';
-  return [...lines.slice(0, SUMMARY_LINES_MAX - 1), `${truncateToWidth(last, columns - 1)}…`];
+  if (lines.length <= linesMax) return lines;
+  const last = lines[linesMax - 1] ?? '';
+  return [...lines.slice(0, linesMax - 1), `${truncateToWidth(last, columns - 1)}…`];
 }
 
 function describeEffect(change: KeyChange): string {
@@ -128,10 +128,13 @@ function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined
 const descriptions = new WeakMap<KeyOperation, { readonly summary: string; readonly diff: readonly DiffLine[] }>();
 
 function describeChange(operation: KeyOperation, change: KeyChange) {
-  const description = descriptions.get(operation) ?? {
-    summary: formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX),
-    diff: computeValueDiff(change),
-  };
+  const cached = descriptions.get(operation);
+  if (cached !== undefined) return cached;
+  const diff = computeValueDiff(change);
+  // Two values of several lines each are easier to compare in the diff alone.
+  const isLeftToDiff = diff.length > 2 && change.change === undefined && change.after !== null;
+  const summary = isLeftToDiff ? 'changed' : formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX);
+  const description = { summary, diff };
   descriptions.set(operation, description);
   return description;
 }

@@ -20,7 +20,7 @@ import {
   type SearchOutcome,
   type TimeSearch,
 } from './inspector-state.ts';
-import { buildInspectorHelp } from './inspector-view.ts';
+import { buildInspectorHelp } from './inspector-view.tsx';
 import {
   jumpIfFound,
   jumpRememberingOrigin,
@@ -299,7 +299,10 @@ function choosePaneWithDetail(state: InspectorState): PaneMode {
 
 /** Scrolls the command column by half a screen, as `less` does, but not past the end of the longest command. */
 function scrollHorizontally(state: InspectorState, direction: 1 | -1): InspectorState {
-  const scrollColumns = Math.max(0, state.commandScrollColumns + direction * Math.floor(state.size.columns / 2));
+  const scrollColumns = Math.max(
+    0,
+    state.commandScrollColumns + direction * Math.floor(computeInspectorLayout(state).listColumns / 2),
+  );
   return scrollColumns > 0 && scrollColumns >= state.screenMetrics.commandWidthMax && direction > 0
     ? state
     : { ...state, commandScrollColumns: scrollColumns };

@@ -4,9 +4,9 @@
 import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
-import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
+import { measurePage } from '../screen/page-view.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
 export type PaneMode = 'split' | 'detail' | 'list';
@@ -42,8 +42,8 @@ export interface ListFilter {
 
 /** Measurements of a rendered screen, which the reducer needs to handle keys. */
 export interface ScreenMetrics {
-  /** The total number of lines in the detail pane, or in the key-value state if that is longer. */
-  readonly detailLineCount: number;
+  /** How far the detail pane or the key-value state can scroll, whichever is further. */
+  readonly detailTopMax: number;
   readonly detailFormat: DetailFormat;
   /** The width of the longest command preview in the visible rows. */
   readonly commandWidthMax: number;
@@ -64,7 +64,7 @@ export interface InspectorState {
   /** The number of the first visible row. */
   readonly listTop: number;
   readonly pane: PaneMode;
-  /** The user's choice for the detail pane. If undefined, JSON is shown as text and anything else as hex. */
+  /** The user's choice for the detail pane. If undefined, only damage and binary commands are shown as hex. */
   readonly chosenFormat: DetailFormat | undefined;
   readonly detailTop: number;
   readonly screenMetrics: ScreenMetrics;
@@ -145,7 +145,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     pane: 'split',
     chosenFormat: undefined,
     detailTop: 0,
-    screenMetrics: { detailLineCount: 0, detailFormat: 'hex', commandWidthMax: 0, hasTimestamps: false },
+    screenMetrics: { detailTopMax: 0, detailFormat: 'text', commandWidthMax: 0, hasTimestamps: false },
     commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,
@@ -182,52 +182,48 @@ export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progre
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
-/** The sizes of the parts of the screen, in terminal rows and columns. */
+/** The space for text inside each panel. The reducer needs it to scroll, and the reader to load only visible rows. */
 export interface InspectorLayout {
   readonly listRows: number;
+  readonly listColumns: number;
   readonly detailRows: number;
   readonly detailColumns: number;
-  /** The width of the key-value state, which is shown beside the detail pane, or instead of it if both do not fit. */
-  readonly kvColumns: number;
+  /** The panel for the state, beside or below the detail. */
+  readonly side: TerminalSize;
+  /** Whether the detail is to the right of the list, and not below it. */
+  readonly isWide: boolean;
   /** The effective pane: `list` if `split` was chosen but does not fit. */
   readonly pane: PaneMode;
 }
 
-/** The screen lines outside the panes: title, heading, status line, and an empty last line that prevents flicker. */
-const FIXED_ROWS = 4;
+/** The space that a panel takes around its text. */
+export const PANEL_FRAME: TerminalSize = { rows: 2, columns: 4 };
 
-/** The minimum height for showing both the list and the detail pane. */
-const SPLIT_ROWS_MIN = 12;
+const SPLIT_ROWS_MIN = 16;
+const WIDE_COLUMNS_MIN = 140;
 
-/** The minimum width for showing the detail pane and the key-value state side by side. */
-const SIDE_BY_SIDE_COLUMNS_MIN = 80;
+/** The shares of the width for the detail beside the list, and for the state beside the detail. */
+const SIDE_FRACTION = 0.42;
 
-/** The key-value state's share of the width. It leaves room for a hex dump of eight bytes per line. */
-const KV_WIDTH_FRACTION = 0.42;
+/** On a narrower screen, the state replaces the detail. */
+const STATE_BESIDE_COLUMNS_MIN = 80;
 
-export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
-  const bodyRows = Math.max(1, size.rows - FIXED_ROWS);
-  const visiblePane = pane === 'split' && bodyRows < SPLIT_ROWS_MIN ? 'list' : pane;
-  const columns = splitColumns(size.columns, stateView !== undefined);
-  switch (visiblePane) {
-    case 'list':
-      return { pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
-    case 'detail':
-      return { pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
-    case 'split': {
-      // One row between the panes holds the heading of the detail pane.
-      const detailRows = Math.floor((bodyRows - 1) / 2);
-      return { pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
-    }
-    default:
-      return assertNever(visiblePane, 'pane');
+export function computeInspectorLayout({ size, pane: chosenPane, stateView }: LayoutState): InspectorLayout {
+  const pane = chosenPane === 'split' && size.rows < SPLIT_ROWS_MIN ? 'list' : chosenPane;
+  const { rows, columns } = measurePage(size);
+  const isWide = pane === 'split' && size.columns >= WIDE_COLUMNS_MIN;
+  if (isWide) {
+    const detailColumns = Math.floor(columns * SIDE_FRACTION);
+    const side = { rows: Math.floor(rows / 2), columns: detailColumns };
+    const listColumns = columns - detailColumns - PANEL_FRAME.columns;
+    const detailRows = stateView === undefined ? rows : rows - side.rows - PANEL_FRAME.rows;
+    return { pane, isWide, listRows: rows - 1, listColumns, detailRows, detailColumns, side };
   }
-}
-
-function splitColumns(columns: number, isKvShown: boolean): Pick<InspectorLayout, 'detailColumns' | 'kvColumns'> {
-  if (!isKvShown) return { detailColumns: columns, kvColumns: 0 };
-  if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, kvColumns: columns };
-  const kvColumns = Math.floor(columns * KV_WIDTH_FRACTION);
-  // One column holds the divider.
-  return { detailColumns: columns - kvColumns - 1, kvColumns };
+  const detailRows = { list: 0, split: Math.floor(rows / 2) - PANEL_FRAME.rows, detail: rows }[pane];
+  // The list's first line is its heading.
+  const listRows = { list: rows - 1, split: rows - detailRows - PANEL_FRAME.rows - 1, detail: 0 }[pane];
+  const stateColumns = size.columns < STATE_BESIDE_COLUMNS_MIN ? columns : Math.floor(columns * SIDE_FRACTION);
+  const side = { rows: detailRows, columns: stateColumns };
+  const detailColumns = stateView === undefined ? columns : Math.max(0, columns - stateColumns - PANEL_FRAME.columns);
+  return { pane, isWide, listRows, listColumns: columns, detailRows, detailColumns, side };
 }

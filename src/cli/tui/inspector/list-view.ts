@@ -12,17 +12,9 @@ import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
-import {
-  dropLeadingColumns,
-  EMPTY_LINE,
-  highlightSelected,
-  type Line,
-  type Span,
-  type Style,
-  span,
-} from '../screen/line.ts';
+import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { highlightMatches } from './highlight.ts';
-import type { InspectorState } from './inspector-state.ts';
+import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 interface Column {
   readonly title: string;
@@ -39,7 +31,7 @@ interface Column {
 
 const OFFSET_COLUMN: Column = {
   title: 'offset',
-  widthMin: 8,
+  widthMin: 6,
   align: 'right',
   style: 'dim',
   format: (row) => String(row.offset),
@@ -47,9 +39,9 @@ const OFFSET_COLUMN: Column = {
 };
 const INDEX_COLUMN: Column = {
   title: 'index',
-  widthMin: 6,
+  widthMin: 5,
   align: 'right',
-  style: 'index',
+  style: 'plain',
   format: (row) => (row.type === 'entry' ? String(row.index) : ''),
   formatWidest: ({ index }) => String(index),
 };
@@ -60,13 +52,6 @@ const TERM_COLUMN: Column = {
   style: 'term',
   format: (row) => (row.type === 'entry' ? String(row.term) : ''),
   formatWidest: ({ term }) => String(term),
-};
-const KIND_COLUMN: Column = {
-  title: 'kind',
-  widthMin: 'session'.length,
-  align: 'left',
-  style: 'kind',
-  format: (_, content) => (content?.type === 'entry' ? content.kind.replace('configuration', 'config') : ''),
 };
 const TIME_COLUMN: Column = {
   title: 'time',
@@ -80,77 +65,85 @@ const SIZE_COLUMN: Column = {
   title: 'size',
   widthMin: 6,
   align: 'right',
-  style: 'plain',
+  style: 'dim',
   format: (_, content) => (content?.type === 'entry' ? String(content.size) : ''),
   // A command is no larger than its log file (estimated by the largest offset) or than the format allows.
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
 
 /** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
-function chooseColumns({ size, screenMetrics, indexName }: InspectorState): readonly Column[] {
-  // There is no checksum column: a bad checksum is listed as damage, and the detail pane shows the value.
-  const timeColumns = screenMetrics.hasTimestamps ? [TIME_COLUMN] : [];
+function chooseColumns({ chosenFormat, screenMetrics, indexName }: InspectorState, width: number): readonly Column[] {
   const position = indexName === 'index' ? [INDEX_COLUMN, TERM_COLUMN] : [{ ...INDEX_COLUMN, title: indexName }];
-  if (size.columns >= 120) return [OFFSET_COLUMN, ...position, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
-  if (size.columns >= 100) return [...position, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
-  if (size.columns >= 60) return [...position, ...timeColumns, KIND_COLUMN];
-  return [...position, KIND_COLUMN];
+  if (width < 56) return position;
+  if (chosenFormat === 'hex') return [OFFSET_COLUMN, ...position, SIZE_COLUMN];
+  return screenMetrics.hasTimestamps ? [...position, TIME_COLUMN] : position;
 }
 
 const COLUMN_GAP = '  ';
 
-/** Renders the heading and the visible rows, without the minimap. */
+/** Renders the heading and the visible rows, with the minimap on their right. */
 export function renderEntryList(
   state: InspectorState,
   log: RowLookup,
   contents: readonly RowContent[],
-  height: number,
 ): readonly Line[] {
+  const { listRows: height, listColumns } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
   const visibleRows = Array.from({ length: visibleCount }, (_, i) => {
     const row = log.getRow(state.listTop + i);
     return { number: state.listTop + i, row, content: contents.find((candidate) => isSameRow(candidate.row, row)) };
   });
-  const columns = chooseColumns(state);
+  const columns = chooseColumns(state, listColumns);
   const { extent } = log;
   const widths = columns.map((column) => {
     const texts = visibleRows.map(({ row, content }) => (row.type === 'entry' ? column.format(row, content) : ''));
     const widestText = column.formatWidest?.(extent) ?? '';
     return Math.max(column.widthMin, column.title.length, ...[widestText, ...texts].map(({ length }) => length));
   });
-  const heading = columns.map((column, i) =>
-    span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'heading'),
-  );
+  const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'bold'));
   const previews = highlightMatches(
-    visibleRows.map(({ number, row, content }) => {
-      const preview = row.type === 'entry' ? renderPreview(row, content) : [];
-      const scrolled = dropLeadingColumns(preview, state.commandScrollColumns);
-      return number === state.cursor ? scrolled.map(highlightSelected) : scrolled;
-    }),
+    visibleRows.map(({ row, content }) =>
+      dropLeadingColumns(row.type === 'entry' ? renderPreview(row, content) : [], state.commandScrollColumns),
+    ),
     state.pattern,
   );
+  const minimap = renderMinimap(log, state.cursor, height);
   const markedRows = new Set(state.marks.values());
   const lines = visibleRows.map(({ number, row, content }, position): Line => {
     const isSelected = number === state.cursor;
     // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
-    const marker = span(
-      isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ',
-      isSelected ? 'bold' : 'plain',
-    );
+    const marker = span(isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ');
     const cells =
       row.type === 'damage'
         ? renderDamageCells(row, widths, columns)
         : columns.map((column, i) =>
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
-    return [marker, ...(isSelected ? cells.map(highlightSelected) : cells), ...(previews[position] ?? [])];
+    const text = fitLine([marker, ...cells, ...(previews[position] ?? [])], listColumns - 2);
+    const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, 'selected') : each));
+    return [...shown, span(' '), minimap[position] ?? span('')];
   });
-  const blankLines = Array.from({ length: height - visibleCount }, () => EMPTY_LINE);
-  return [[span(' '), ...heading, span(formatCommandTitle(state), 'heading')], ...lines, ...blankLines];
+  return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
+}
+
+/** Renders one cell for each `height`th of the log. The line changes its weight at each new term. */
+function renderMinimap(log: RowLookup, cursor: number, height: number): readonly Span[] {
+  // If the whole log is visible, each cell stands for the row beside it.
+  const rowsPerCell = Math.max(1, log.rowCount / height);
+  let isHeavy = false;
+  let previousTerm: bigint | undefined;
+  return Array.from({ length: Math.min(height, log.rowCount) }, (_, i) => {
+    const [from, to] = [Math.round(i * rowsPerCell), Math.round((i + 1) * rowsPerCell)];
+    const term = log.getTerm(to - 1);
+    if (term !== (previousTerm ?? term)) isHeavy = !isHeavy;
+    previousTerm = term;
+    if (log.hasDamage(from, to)) return span('!', 'fatal');
+    return cursor >= from && cursor < to ? span('█', 'kind') : span(isHeavy ? '┃' : '│', 'dim');
+  });
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
-  return commandScrollColumns === 0 ? 'command' : `command from column ${commandScrollColumns + 1} (←)`;
+  return commandScrollColumns === 0 ? 'entry' : `entry from column ${commandScrollColumns + 1} (←)`;
 }
 
 /** Renders a one-line description of damage. Preallocated zeros are not shown as a warning. */
@@ -183,9 +176,25 @@ function renderDamageCells(row: IndexedDamage, widths: readonly number[], column
 function renderPreview(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {
   if (content === undefined) return [];
   if (content.type === 'changed') return [span('(this entry was replaced)', 'note')];
-  return row.isOverwritten === true
-    ? [span('overwritten: ', 'note'), span(content.preview, 'dim')]
-    : [span(content.preview)];
+  const { kind, preview } = content;
+  if (row.isOverwritten === true) return [span('overwritten: ', 'note'), span(preview || kind, 'dim')];
+  if (kind === 'noop') return [span(preview || 'noop', 'term'), span(preview ? '' : ' (new leader)', 'dim')];
+  if (kind === 'unknown') return [span('unknown ', 'note'), span(preview)];
+  return kind === 'configuration' ? [span(preview || kind, 'crc')] : colourCommand(preview);
+}
+
+const VERB_STYLES: readonly (readonly [verb: RegExp, style: Style])[] = [
+  [/^(?:put|cas|set)(?= )/, 'added'],
+  [/^delete(?= )/, 'removed'],
+  [/^(?:(?:ask for|try) lock|lock|unlock|grant|release|revoke|expire)(?= )/, 'kind'],
+];
+
+/** Colours the verb of a command, and dims the value so that the key stands out. */
+function colourCommand(text: string): Line {
+  const [pattern, style] = VERB_STYLES.find(([verb]) => verb.test(text)) ?? [];
+  const verb = pattern?.exec(text)?.[0] ?? '';
+  const keyEnd = verb !== '' && text.includes('" = ') ? text.indexOf('" = ') + 1 : text.length;
+  return [span(verb, style), span(text.slice(verb.length, keyEnd)), span(text.slice(keyEnd), 'dim')];
 }
 
 function padCell(text: string, { align }: Column, width: number): string {

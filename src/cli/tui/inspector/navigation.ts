@@ -91,6 +91,5 @@ function computeListTop({ cursor, listTop }: InspectorState, listRows: number): 
 }
 
 export function scrollDetail(state: InspectorState, lineDelta: number): InspectorState {
-  const topMax = Math.max(0, state.screenMetrics.detailLineCount - computeInspectorLayout(state).detailRows);
-  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lineDelta, topMax)) };
+  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lineDelta, state.screenMetrics.detailTopMax)) };
 }

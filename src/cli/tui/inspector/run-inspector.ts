@@ -14,6 +14,7 @@ import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { parseSearchTimeMs } from '../../flags/time-flag.ts';
+import { loadMemberNames } from '../../log/member-names.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { describeCopyResult, readClipboardText } from './clipboard-text.ts';
@@ -27,7 +28,7 @@ import {
   type RunningSearch,
   type TimeSearch,
 } from './inspector-state.ts';
-import { measureScreen, renderInspectorScreen } from './inspector-view.ts';
+import { buildInspectorView, type InspectorView, measureScreen, renderInspectorScreen } from './inspector-view.tsx';
 import { findRow } from './list-view.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
@@ -50,6 +51,9 @@ export type InspectorExit = NonNullable<InspectorState['exitReason']>;
 /** If reading the visible rows takes longer than this, they are first drawn without their command previews. */
 const PARTIAL_DRAW_DELAY_MS = 15;
 
+/** The first frame is the slowest to lay out, so it waits longer for its previews. */
+const FIRST_PARTIAL_DRAW_DELAY_MS = 300;
+
 const SEARCH_PROGRESS_INTERVAL_MS = 100;
 
 /** Delay until the first progress event, so that the first rows of a long log appear quickly. */
@@ -71,6 +75,8 @@ class Inspector {
   #state: InspectorState;
   #screenContent: ScreenContent = { rowContents: [], bytes: undefined };
   #isReading = false;
+  #drawTimer: NodeJS.Timeout | undefined;
+  #drawnView: InspectorView | undefined;
   #activeSearch: { readonly id: number; readonly abortController: AbortController } | undefined;
 
   constructor(request: InspectRequest) {
@@ -113,19 +119,14 @@ class Inspector {
   }
 
   async #startIndexing(): Promise<void> {
-    let inkLoading: Promise<void> | undefined;
-    const onEvent = async (event: InspectorEvent) => {
-      await this.#handleEvent(event);
-      // Ink, the terminal UI library, is slow to load, so the first rows are drawn without it.
-      inkLoading ??= this.#screen.canvas.loadInk();
-      await inkLoading;
-    };
-    await keepIndexed(this.#indexer, onEvent, { signal: this.#abortController.signal });
+    await loadMemberNames(this.#request.location, this.#indexer.rows.members);
+    await keepIndexed(this.#indexer, (event) => this.#handleEvent(event), { signal: this.#abortController.signal });
   }
 
   #handleResize(): void {
     this.#dispatch({ type: 'resized', size: getTerminalSize() });
-    this.#screen.canvas.clearAndRedraw(renderInspectorScreen(this.#state, this.#collectData()));
+    this.#drawnView = buildInspectorView(this.#state, this.#collectData());
+    this.#screen.canvas.clearAndRedraw(renderInspectorScreen(this.#drawnView));
   }
 
   #collectData(): InspectorData {
@@ -183,10 +184,11 @@ class Inspector {
   }
 
   async #readAndDraw(): Promise<void> {
+    const delayMs = this.#drawnView === undefined ? FIRST_PARTIAL_DRAW_DELAY_MS : PARTIAL_DRAW_DELAY_MS;
+    this.#drawTimer ??= setTimeout(() => this.#redraw(), delayMs);
     // Do not start a second read: the running read repeats until it has caught up with the latest state.
-    if (this.#isReading) return this.#redraw();
+    if (this.#isReading) return;
     this.#isReading = true;
-    const drawTimer = setTimeout(() => this.#redraw(), PARTIAL_DRAW_DELAY_MS);
     try {
       let lastReadState: InspectorState | undefined;
       while (lastReadState !== this.#state && !this.#abortController.signal.aborted) {
@@ -197,12 +199,13 @@ class Inspector {
       this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });
     } finally {
       this.#isReading = false;
-      clearTimeout(drawTimer);
       this.#redraw();
     }
   }
 
   #redraw(): void {
+    clearTimeout(this.#drawTimer);
+    this.#drawTimer = undefined;
     // Drawing after exit would start background reads that nobody sees, and they would keep the process alive.
     if (this.#abortController.signal.aborted) return;
     const data = this.#collectData();
@@ -211,7 +214,9 @@ class Inspector {
     if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
     const screenMetrics = measureScreen(this.#state, data);
     if (!isDeepStrictEqual(screenMetrics, this.#state.screenMetrics)) this.#reduce({ type: 'drawn', screenMetrics });
-    this.#screen.canvas.draw(renderInspectorScreen(this.#state, data));
+    const view = buildInspectorView(this.#state, data);
+    if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
+    this.#drawnView = view;
   }
 
   /** Starts the search that the state requests, and cancels the previous one. */

@@ -42,7 +42,7 @@ export async function readScreenContent(
       content.type === 'entry' && content.size > EXCERPT_BYTES_MAX && rows.some((row) => isSameRow(row, content.row)),
   );
   const unread = rows.filter((row) => !kept.some((content) => isSameRow(row, content.row)));
-  const added = await readRowContents(unread, new SecretMasker(state.areSecretsMasked), previewLength);
+  const added = await readRowContents(unread, new SecretMasker(state.areSecretsMasked), previewLength, log.members);
   const bytes = selectedRow === undefined ? undefined : await readRowBytes(selectedRow);
   // The views cache what they derive from the selected row by the identity of `bytes`.
   const isUnchanged = isDeepStrictEqual(bytes, last?.bytes);

@@ -22,8 +22,8 @@ export class KvStateLoader {
 
   /** Returns the state after the selected row, the replay's progress, or a refusal; undefined if the view is hidden. */
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
-    const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
-    if (kvColumns === 0 || detailRows === 0) return undefined;
+    const { detailRows } = computeInspectorLayout(inspectorState);
+    if (inspectorState.stateView === undefined || detailRows === 0) return undefined;
     const row = findRow(this.#rows, inspectorState.cursor);
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {

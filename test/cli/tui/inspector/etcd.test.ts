@@ -6,7 +6,7 @@ import { locateDamagedEtcd } from '../../../support/damaged-etcd.ts';
 import { Inspected } from '../inspected.ts';
 
 async function show(location: LogLocation, keys: string): Promise<string> {
-  const inspector = await Inspected.open(location, { columns: 200, rows: 60 });
+  const inspector = await Inspected.open(location, { columns: 240, rows: 60 });
   onTestFinished(() => inspector.close());
   await inspector.press(keys);
   return inspector.frame;
@@ -14,7 +14,7 @@ async function show(location: LogLocation, keys: string): Promise<string> {
 
 it('numbers the rows of a backup by revision', async () => {
   const frame = await show(locateRevisions(fixturePath('etcd/backup.db'), 'backup.db'), '23Gs');
-  expect(frame).toContain('── revision 23, offset');
+  expect(frame).toContain('╭ revision 23 ─');
   expect(frame).toContain('previous change (C): revision 22');
   expect(frame).toContain('raft log state node.log --revision');
   expect(frame).not.toMatch(/index|term/);

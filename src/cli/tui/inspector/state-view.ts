@@ -2,54 +2,13 @@ import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import type { StateExcerpt } from '../../../inspect/replay/undoable-state.ts';
 import { assertNever } from '../../../lib/assert.ts';
+import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine, wrapToLines } from '../screen/line.ts';
-import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.ts';
-import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
+import { type Line, line, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import type { DetailPane } from './detail-view.ts';
 import { formatCountWithNoun } from './list-view.ts';
-import type { InspectorData } from './screen-content.ts';
 
-/** The pane below the list: the selected row's detail, the key-value state after that entry, or both. */
-export interface LowerPane {
-  readonly heading: Line;
-  readonly lines: readonly Line[];
-  /** The total number of lines, including those out of view. With two panes, this is the larger count. */
-  readonly lineCount: number;
-  readonly format: DetailFormat;
-}
-
-export function renderLowerPane(state: InspectorState, { log, bytes, entryEffect, kvState }: InspectorData): LowerPane {
-  const { detailRows: rows, detailColumns, kvColumns } = computeInspectorLayout(state);
-  const kvPane =
-    kvState === undefined ? undefined : renderKvPane(kvState, { rows, columns: kvColumns, top: state.detailTop });
-  if (kvPane !== undefined && detailColumns === 0) {
-    // Fill all rows, so that the status line stays at the bottom.
-    const lines = Array.from({ length: rows }, (_, i) => kvPane.lines[i] ?? EMPTY_LINE);
-    const heading = line(formatHeading(kvPane.title, kvColumns), 'dim');
-    return { heading, lines, lineCount: kvPane.lineCount, format: state.screenMetrics.detailFormat };
-  }
-  const detail = renderDetailPane(state, log, { bytes, entryEffect }, { rows, columns: detailColumns });
-  const detailHeading = formatHeading(detail.title, detailColumns);
-  if (kvPane === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
-  return {
-    heading: line(`${detailHeading}┬${formatHeading(kvPane.title, kvColumns)}`, 'dim'),
-    lines: Array.from({ length: rows }, (_, i) => [
-      ...fitLine(detail.lines[i] ?? EMPTY_LINE, detailColumns),
-      span('│', 'dim'),
-      ...truncateLine(kvPane.lines[i] ?? EMPTY_LINE, kvColumns),
-    ]),
-    lineCount: Math.max(detail.lineCount, kvPane.lineCount),
-    format: detail.format,
-  };
-}
-
-function formatHeading(title: string, columns: number): string {
-  return truncateLine([span(`── ${title} `.padEnd(columns, '─'))], columns)
-    .map(({ text }) => text)
-    .join('');
-}
-
-type KvPane = Omit<DetailPane, 'format'>;
+type KvPane = Pick<DetailPane, 'title' | 'lines' | 'lineCount'>;
 
 /** How many keys are shown above the changed key when the list is too long for the pane. */
 const CONTEXT_KEY_COUNT = 2;
@@ -57,7 +16,10 @@ const CONTEXT_KEY_COUNT = 2;
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
-function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSize & { readonly top: number }): KvPane {
+export function renderKvPane(
+  kvState: StateLookupResult,
+  { rows, columns, top }: TerminalSize & { readonly top: number },
+): KvPane {
   switch (kvState.type) {
     case 'state':
       return renderKvContents(kvState, { rows, columns, top });
@@ -65,14 +27,14 @@ function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSi
     case 'machine': {
       const firstLine = Math.min(top, Math.max(0, kvState.lines.length - rows));
       const lines = kvState.lines.slice(firstLine, firstLine + rows).map((text) => line(text, 'plain'));
-      return { title: `after index ${kvState.index}`, lines, lineCount: kvState.lines.length };
+      return { title: `State after index ${kvState.index}`, lines, lineCount: kvState.lines.length };
     }
     case 'replaying': {
       const text = `Replaying the log: ${kvState.appliedIndex} of ${kvState.index} entries.`;
-      return renderMessagePane('state', text, columns);
+      return renderMessagePane('State', text, columns);
     }
     case 'refused':
-      return renderMessagePane('no state', kvState.reason, columns);
+      return renderMessagePane('No state', kvState.reason, columns);
     default:
       return assertNever(kvState, 'answer');
   }
@@ -81,7 +43,7 @@ function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSi
 /** Renders what the entry changed, then the locks and keys. Until the user scrolls, the changed key is in view. */
 function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
-  { rows, columns, top }: PaneSize & { readonly top: number },
+  { rows, columns, top }: TerminalSize & { readonly top: number },
 ): KvPane {
   const [firstChange] = changes;
   const changeDescriptions = [
@@ -108,7 +70,7 @@ function renderKvContents(
   const initialTop = Math.min(Math.max(0, changedLine - CONTEXT_KEY_COUNT), topMax);
   const firstLine = Math.min(initialTop + top, topMax);
   return {
-    title: `after index ${index}: ${formatCountWithNoun(keyCount, 'key')}`,
+    title: `State after index ${index}: ${formatCountWithNoun(keyCount, 'key')}`,
     lines: [...summaryLines, ...itemLines.slice(firstLine, firstLine + bodyRows)],
     lineCount: summaryLines.length + itemLines.length - initialTop,
   };
@@ -133,9 +95,9 @@ function describeLockChange({ key, before, after }: ReplayedChange): string {
 
 function describeKeyChange({ key, before, after }: ReplayedChange): string {
   const quote = (text: string) => JSON.stringify(text);
-  if (after === null) return escapeControlCharacters(`removed ${quote(key)}, which was ${quote(before ?? '')}`);
-  if (before === null) return escapeControlCharacters(`new ${quote(key)} = ${quote(after)}`);
-  return escapeControlCharacters(`${quote(key)} was ${quote(before)}, is ${quote(after)}`);
+  if (after === null) return escapeControlCharacters(`removed ${quote(key)}, which was ${quoteValue(before ?? '')}`);
+  if (before === null) return escapeControlCharacters(`new ${quote(key)} = ${quoteValue(after)}`);
+  return escapeControlCharacters(`${quote(key)} was ${quoteValue(before)}, is ${quoteValue(after)}`);
 }
 
 function renderMessagePane(title: string, text: string, columns: number): KvPane {
