@@ -4,14 +4,13 @@ import type { Line, Style } from './line.ts';
 type SgrCode = readonly [on: string, off: string];
 
 const BOLD: SgrCode = ['1', '22'];
-const UNDERLINE: SgrCode = ['4', '24'];
 const INVERSE: SgrCode = ['7', '27'];
 
 /**
  * Colours from the fixed part of the 256-colour palette, because colours 0 to 15 vary between terminals. Medium
  * brightness keeps them legible on both black and white, so the background need not be detected.
  */
-const GREY = createForegroundCode(243);
+const GREY = createForegroundCode(244);
 const RED = createForegroundCode(196);
 const ORANGE = createForegroundCode(166);
 const GREEN = createForegroundCode(28);
@@ -23,7 +22,6 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   plain: [],
   dim: [GREY],
   bold: [BOLD],
-  heading: [BOLD, UNDERLINE],
   selected: [INVERSE],
   // Black on yellow, even in the selected row.
   match: [createForegroundCode(232), ['48;5;178', '49']],
@@ -35,7 +33,9 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   size: [ORANGE],
   kind: [BLUE],
   healthy: [BOLD, GREEN],
-  // White on blue.
+  // Badges: white on red, black on orange, and white on blue.
+  alarm: [BOLD, createForegroundCode(231), ['48;5;160', '49']],
+  warning: [BOLD, createForegroundCode(232), ['48;5;208', '49']],
   leader: [BOLD, createForegroundCode(231), ['48;5;62', '49']],
   key: [BOLD, BLUE],
   removed: [RED],
@@ -43,7 +43,7 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
 };
 
 /** The colours of `dim`, `note` and `fatal`, as Ink names them. */
-export const BORDER_COLOURS = { dim: 'ansi256(243)', note: 'ansi256(166)', fatal: 'ansi256(196)' } as const;
+export const BORDER_COLOURS = { dim: 'ansi256(244)', note: 'ansi256(166)', fatal: 'ansi256(196)' } as const;
 
 export function toAnsiText(line: Line): string {
   return line.map(({ text, style }) => (text === '' ? '' : applyCodes(text, STYLE_CODES[style]))).join('');

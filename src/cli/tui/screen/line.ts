@@ -10,7 +10,6 @@ export type Style =
   | 'plain'
   | 'dim'
   | 'bold'
-  | 'heading'
   | 'selected'
   | 'match'
   | 'fatal'
@@ -21,6 +20,8 @@ export type Style =
   | 'size'
   | 'kind'
   | 'healthy'
+  | 'alarm'
+  | 'warning'
   | 'leader'
   | 'key'
   | 'removed'
@@ -59,11 +60,6 @@ export const EMPTY_LINE: Line = line('');
 
 export function wrapToLines(text: string, columns: number, style: Style = 'plain'): readonly Line[] {
   return wrapParagraph(text, columns).map((piece) => line(piece, style));
-}
-
-/** Highlights a span of the selected row. Warnings keep their colour. */
-export function highlightSelected(original: Span): Span {
-  return original.style === 'fatal' || original.style === 'note' ? original : { ...original, style: 'selected' };
 }
 
 export function toPlainText(spans: Line): string {

@@ -15,19 +15,22 @@ import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/he
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
-import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import { type Line, line, type Style, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 
 /** Renders whether writes are possible, as one span per sentence. */
 export function renderWriteStatus(overview: ClusterOverview): Line {
-  const { canWrite, leader, toleratedFailures } = overview;
-  const tolerance = span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain');
-  if (canWrite) return [span('Writes are accepted.', 'healthy'), tolerance];
+  const { canWrite, leader, toleratedFailures, nodes, problems } = overview;
+  const isVoterOut = nodes.some((node) => isVoter(node) && node.state !== 'running');
+  const toleranceStyle = isVoterOut ? 'warning' : toleratedFailures === 0 ? 'note' : 'plain';
+  // Good news must not be louder than a failure.
+  const accepted = span('Writes are accepted.', isVoterOut || problems.length > 0 ? 'plain' : 'healthy');
+  if (canWrite) return [accepted, span(describeFaultTolerance(overview), toleranceStyle)];
   if (overview.writes === 'unknown') return line(describeWriteAvailability(overview), 'note');
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
-  return line(`Writes are not possible: ${reason}.`, 'fatal');
+  return line(`Writes are not possible: ${reason}.`, 'alarm');
 }
 
 /** Names the leader, or else says whether one can be elected. */
@@ -98,7 +101,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
     ...suggestions
       // A suggestion that starts in lowercase is a shell command. Others are sentences.
       .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand(text, columns - 2 * INDENT.length) : text))
-      .map((text) => line(`${INDENT}${INDENT}${text}`, 'dim')),
+      .map((text) => line(`${INDENT}${INDENT}${text}`)),
   ];
 }
 
@@ -130,11 +133,18 @@ export function renderClusterEvents(
   const times = events.map((event) => formatRecentTime(event.atMs, atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
   const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
-  return events.map(({ node, message }, i) => [
+  return events.map(({ node, message, type }, i) => [
     span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
     span(`${node}${' '.repeat(nameWidth - measureText(node))}  `),
-    span(message),
+    span(message, getEventStyle({ type, message })),
   ]);
+}
+
+/** Failures are red, and signs of trouble are orange. The types `answers` and `role` also cover recoveries. */
+function getEventStyle({ type, message }: Pick<ClusterEvent, 'type' | 'message'>): Style {
+  if (type === 'answers') return message === 'answers again' ? 'plain' : 'fatal';
+  if (type === 'role') return message.startsWith('became leader') ? 'plain' : 'note';
+  return type === 'slow' || type === 'healed' || type === 'fault' ? 'note' : 'plain';
 }
 
 export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {

@@ -90,13 +90,13 @@ export function renderNodeTable(
   const isScreen = selectedUrl !== undefined;
   const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH, isScreen);
   const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(ROLE_WIDTH), ...visibleColumns.map(formatTitle)];
-  const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'dim')];
+  const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'bold')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
     const isSelected = node.url === selectedUrl;
     return [
       span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
-      ...fitLine([span(getNodeLabel(node), isSelected ? 'selected' : 'bold')], nameWidth),
+      ...fitLine([span(getNodeLabel(node), isSelected ? 'selected' : node.reachable ? 'bold' : 'fatal')], nameWidth),
       span(COLUMN_GAP),
       span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
       ...visibleColumns.map((column) => renderCell(column, node, overview, isScreen)),
@@ -130,11 +130,12 @@ function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOve
   const text = column.format(node);
   const width = getColumnWidth(column);
   if (showsProblem && !(isScreen && text === UNKNOWN_VALUE)) return span(`!${text}`.padStart(width), 'note');
+  if (!node.reachable) return span(text.padStart(width), 'removed');
   return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : 'plain');
 }
 
 function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
-  if (!reachable) return 'fatal';
+  if (!reachable) return 'alarm';
   if (role === 'leader') return 'leader';
   return role === 'follower' ? 'plain' : 'note';
 }

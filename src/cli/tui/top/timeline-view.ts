@@ -14,26 +14,17 @@ import {
 } from '../../../operate/monitor/timeline/cells.ts';
 import { classifyPhase, type Phase } from '../../../operate/monitor/timeline/phase.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import {
-  fitLine,
-  highlightSelected,
-  type Line,
-  type Span,
-  type Style,
-  span,
-  type TerminalSize,
-  truncateLine,
-} from '../screen/line.ts';
+import { fitLine, type Line, type Span, type Style, span, type TerminalSize, truncateLine } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 
-/** Styles such as `kind` and `crc` only pick a colour. The symbols differ, so that lanes are readable without it. */
+/** The style `kind` only picks a colour. The symbols differ, so that lanes are readable without it. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [symbol: string, label: string, style: Style]>> = {
   leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
   // The node runs, but is neither the leader nor following it.
   'no-contact': ['░', 'no contact', 'note'],
   down: ['x', 'down', 'fatal'],
-  paused: ['=', 'paused', 'crc'],
+  paused: ['=', 'paused', 'fatal'],
   // The node does not respond, but may be running.
   silent: ['?', 'no answer', 'fatal'],
   starting: ['.', 'starting', 'note'],
@@ -79,8 +70,8 @@ export function renderLanes(input: TimelineInput, { columns, rows }: TerminalSiz
   const grid = buildScreenGrid(input, columns);
   const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
   const lines = lanes.map(({ node, phases }): Line => {
-    const name = span(getNodeLabel(node), 'bold');
-    const label = node.url === input.selectedUrl ? [span('> '), highlightSelected(name)] : [span('  '), name];
+    const isSelected = node.url === input.selectedUrl;
+    const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), isSelected ? 'selected' : 'bold')];
     const phase = classifyPhase(node, input.overview);
     const [, current, style] = PHASE_APPEARANCE[phase];
     // The last column is empty until half of its time has passed, and would blink.
