@@ -40,9 +40,9 @@ describe('the keys of the inspector', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir);
     await screen.press('G');
-    expect(screen.state.listTop).toBe(90);
+    expect(screen.state.listTop).toBe(88);
     await screen.press(':50<enter>');
-    expect(screen.state.listTop).toBe(44);
+    expect(screen.state.listTop).toBe(43);
     expect(screen.state.cursor).toBe(49);
   });
 
@@ -150,9 +150,9 @@ describe('the keys of the inspector', () => {
     bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
     const bar = () => screen.lines.slice(1, 6).map((line) => toPlainText(line).replace(/^(.).*(.)$/, '$1$2'));
-    expect(bar()).toEqual(['>█', ' │', ' !', ' │', ' │']);
+    expect(bar()).toEqual(['>█', ' │', ' ╪', ' │', ' │']);
     await screen.press('e');
-    expect(bar()).toEqual([' │', ' │', '>!', ' │', ' │']);
+    expect(bar()).toEqual([' │', ' │', '>╪', ' │', ' │']);
   });
 
   it('say where the log ends to whoever goes beyond, unless damage may hold more', async () => {

@@ -12,7 +12,7 @@ import {
 import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { formatLocalTime, formatUtcTime } from '../../../lib/sys/format-time.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, span } from '../screen/line.ts';
@@ -41,7 +41,7 @@ export function renderEntryFields(
     return renderMembers(payload.configuration, (member) => `${members.formatName(member)}  ${member.url ?? ''}`);
   const timeMs = getPayloadTimeMs(payload);
   return [
-    ...(timeMs === undefined ? [] : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)]),
+    ...(timeMs === undefined ? [] : [renderField('time', formatUtcTime(timeMs))]),
     ...(caller === undefined ? [] : [renderField('caller', caller)]),
   ];
 }

@@ -8,6 +8,7 @@ import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payl
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
 import {
@@ -21,7 +22,7 @@ import {
   wrapSpans,
   wrapToLines,
 } from '../screen/line.ts';
-import { splitAtWidth } from '../screen/text-width.ts';
+import { splitAtWidth, wrapShellCommand } from '../screen/text-width.ts';
 import { formatHeadline, isBinary, renderEntryFields, renderEntryText, renderRawFields } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import type { EntryEffect } from './history-loader.ts';
@@ -44,7 +45,7 @@ export interface DetailPane {
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
-  { bytes, entryEffect }: Pick<InspectorData, 'bytes' | 'entryEffect'>,
+  { bytes, entryEffect, name = 'LOG' }: Pick<InspectorData, 'bytes' | 'entryEffect'> & { readonly name?: string },
   { rows, columns }: TerminalSize,
 ): DetailPane {
   const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
@@ -54,7 +55,7 @@ export function renderDetailPane(
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
   const { headerLines, body, format } =
     row.type === 'damage'
-      ? buildDamageDetail(row, bytes, describeNeighbours(log, state), columns)
+      ? buildDamageDetail(row, bytes, describeNeighbours(log, state), name, columns)
       : buildEntryDetail(row, bytes, { entryEffect, members: log.members }, state, columns);
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
@@ -143,10 +144,13 @@ function buildDamageDetail(
   row: IndexedDamage,
   { bytes }: RowBytes,
   neighbours: readonly string[],
+  logName: string,
   columns: number,
 ): DetailContent {
   const { text: description, style } = renderDamage(row);
-  const descriptionLines = wrapToLines(description, columns, style);
+  const command = `raft log verify ${quoteShellArg(logName)}   # shows what to do`;
+  const remedy = isPreallocated(row) ? [] : wrapShellCommand(command, columns);
+  const descriptionLines = [...wrapToLines(description, columns, style), ...remedy.map((text) => line(text))];
   const truncationNote = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
   const range = `bytes ${row.offset}..${row.offset + row.length}${truncationNote}`;
   return {

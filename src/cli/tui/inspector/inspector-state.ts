@@ -180,7 +180,7 @@ export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progre
   return progress === undefined && (filter?.scannedFraction === undefined || filter.isStopped);
 }
 
-type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
+type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView' | 'indexName'>;
 
 /** The space for text inside each panel. The reducer needs it to scroll, and the reader to load only visible rows. */
 export interface InspectorLayout {
@@ -188,7 +188,7 @@ export interface InspectorLayout {
   readonly listColumns: number;
   readonly detailRows: number;
   readonly detailColumns: number;
-  /** The panel for the state, beside or below the detail. */
+  /** The panel beside or below the detail. It shows the state or, on a wide screen, the terms. */
   readonly side: TerminalSize;
   /** Whether the detail is to the right of the list, and not below it. */
   readonly isWide: boolean;
@@ -202,27 +202,28 @@ export const PANEL_FRAME: TerminalSize = { rows: 2, columns: 4 };
 const SPLIT_ROWS_MIN = 16;
 const WIDE_COLUMNS_MIN = 140;
 
-/** The shares of the width for the detail beside the list, and for the state beside the detail. */
-const SIDE_FRACTION = 0.42;
+/** The share of the detail beside or below the list, and of the state beside the detail. */
+const SIDE_FRACTION = { wide: 0.33, narrow: 0.42 };
 
 /** On a narrower screen, the state replaces the detail. */
 const STATE_BESIDE_COLUMNS_MIN = 80;
 
-export function computeInspectorLayout({ size, pane: chosenPane, stateView }: LayoutState): InspectorLayout {
+export function computeInspectorLayout({ size, pane: chosenPane, stateView, indexName }: LayoutState): InspectorLayout {
   const pane = chosenPane === 'split' && size.rows < SPLIT_ROWS_MIN ? 'list' : chosenPane;
   const { rows, columns } = measurePage(size);
   const isWide = pane === 'split' && size.columns >= WIDE_COLUMNS_MIN;
   if (isWide) {
-    const detailColumns = Math.floor(columns * SIDE_FRACTION);
-    const side = { rows: Math.floor(rows / 2), columns: detailColumns };
+    const detailColumns = Math.floor(columns * SIDE_FRACTION.wide);
+    const side = { rows: Math.floor(rows / (stateView === undefined ? 3 : 2)), columns: detailColumns };
     const listColumns = columns - detailColumns - PANEL_FRAME.columns;
-    const detailRows = stateView === undefined ? rows : rows - side.rows - PANEL_FRAME.rows;
+    // A list of revisions has no terms.
+    const detailRows = stateView === undefined && indexName !== 'index' ? rows : rows - side.rows - PANEL_FRAME.rows;
     return { pane, isWide, listRows: rows - 1, listColumns, detailRows, detailColumns, side };
   }
-  const detailRows = { list: 0, split: Math.floor(rows / 2) - PANEL_FRAME.rows, detail: rows }[pane];
+  const detailRows = { list: 0, split: Math.floor(rows * SIDE_FRACTION.narrow) - PANEL_FRAME.rows, detail: rows }[pane];
   // The list's first line is its heading.
   const listRows = { list: rows - 1, split: rows - detailRows - PANEL_FRAME.rows - 1, detail: 0 }[pane];
-  const stateColumns = size.columns < STATE_BESIDE_COLUMNS_MIN ? columns : Math.floor(columns * SIDE_FRACTION);
+  const stateColumns = size.columns < STATE_BESIDE_COLUMNS_MIN ? columns : Math.floor(columns * SIDE_FRACTION.narrow);
   const side = { rows: detailRows, columns: stateColumns };
   const detailColumns = stateView === undefined ? columns : Math.max(0, columns - stateColumns - PANEL_FRAME.columns);
   return { pane, isWide, listRows, listColumns: columns, detailRows, detailColumns, side };

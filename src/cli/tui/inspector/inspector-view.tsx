@@ -20,6 +20,7 @@ import {
   type ScreenMetrics,
 } from './inspector-state.ts';
 import { findRow, formatCountWithNoun, renderEntryList } from './list-view.ts';
+import { renderTerms } from './log-map.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
 import { renderKvPane } from './state-view.ts';
@@ -68,6 +69,8 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
   const { size, helpTop, cursor } = state;
   const { pane, isWide, side } = computeInspectorLayout(state);
   const { detail, kvPane } = renderPanes(state, data);
+  const hasTerms = isWide && state.indexName === 'index';
+  const sidePane = kvPane ?? (hasTerms ? { title: 'Terms', lines: renderTerms(data.log, cursor, side) } : undefined);
   const sideSize = isWide ? { height: side.rows + PANEL_FRAME.rows } : { width: side.columns + PANEL_FRAME.columns };
   const row = findRow(data.log, cursor);
   return {
@@ -82,17 +85,17 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
       tone: row?.type === 'damage' && row.fatal ? 'fatal' : 'dim',
       children: detail.lines,
     },
-    side: kvPane && { title: line(kvPane.title, 'bold'), children: kvPane.lines, ...sideSize },
+    side: sidePane && { title: line(sidePane.title, 'bold'), children: sidePane.lines, ...sideSize },
     ...renderStatusBar(state),
   };
 }
 
 function renderPanes(state: InspectorState, data: InspectorData) {
-  const { pane, detailRows: rows, detailColumns: columns, side } = computeInspectorLayout(state);
+  const { pane, isWide, detailRows: rows, detailColumns: columns, side } = computeInspectorLayout(state);
   if (pane === 'list') return {};
   return {
     detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns }),
-    kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop }),
+    kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop, isBelowDetail: isWide }),
   };
 }
 
@@ -110,7 +113,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
 }
 
 export function buildInspectorHelp(size: TerminalSize): PageText {
-  return buildHelpPage(INSPECTOR_KEY_HELP, [line('map: █ selected, ! damage, │┃ terms', 'dim')], measurePage(size));
+  return buildHelpPage(INSPECTOR_KEY_HELP, [line('map: █ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {

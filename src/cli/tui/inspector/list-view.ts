@@ -15,6 +15,7 @@ import { isPreallocated } from '../../../logfmt/damage.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
+import { renderMinimap } from './log-map.ts';
 
 interface Column {
   readonly title: string;
@@ -81,6 +82,9 @@ function chooseColumns({ chosenFormat, screenMetrics, indexName }: InspectorStat
 
 const COLUMN_GAP = '  ';
 
+/** Damage keeps its colour when it is selected. */
+const DAMAGE_BADGES: Partial<Record<Style, Style>> = { fatal: 'alarm', note: 'warning' };
+
 /** Renders the heading and the visible rows, with the minimap on their right. */
 export function renderEntryList(
   state: InspectorState,
@@ -120,26 +124,11 @@ export function renderEntryList(
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
     const text = fitLine([marker, ...cells, ...(previews[position] ?? [])], listColumns - 2);
-    const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, 'selected') : each));
+    const selectedStyle = (row.type === 'damage' && DAMAGE_BADGES[renderDamage(row).style]) || 'selected';
+    const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
   return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
-}
-
-/** Renders one cell for each `height`th of the log. The line changes its weight at each new term. */
-function renderMinimap(log: RowLookup, cursor: number, height: number): readonly Span[] {
-  // If the whole log is visible, each cell stands for the row beside it.
-  const rowsPerCell = Math.max(1, log.rowCount / height);
-  let isHeavy = false;
-  let previousTerm: bigint | undefined;
-  return Array.from({ length: Math.min(height, log.rowCount) }, (_, i) => {
-    const [from, to] = [Math.round(i * rowsPerCell), Math.round((i + 1) * rowsPerCell)];
-    const term = log.getTerm(to - 1);
-    if (term !== (previousTerm ?? term)) isHeavy = !isHeavy;
-    previousTerm = term;
-    if (log.hasDamage(from, to)) return span('!', 'fatal');
-    return cursor >= from && cursor < to ? span('█', 'kind') : span(isHeavy ? '┃' : '│', 'dim');
-  });
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
@@ -180,7 +169,7 @@ function renderPreview(row: IndexedEntry, content: RowContent | undefined): read
   if (row.isOverwritten === true) return [span('overwritten: ', 'note'), span(preview || kind, 'dim')];
   if (kind === 'noop') return [span(preview || 'noop', 'term'), span(preview ? '' : ' (new leader)', 'dim')];
   if (kind === 'unknown') return [span('unknown ', 'note'), span(preview)];
-  return kind === 'configuration' ? [span(preview || kind, 'crc')] : colourCommand(preview);
+  return kind === 'configuration' ? [span(preview || kind, 'term')] : colourVerb(preview);
 }
 
 const VERB_STYLES: readonly (readonly [verb: RegExp, style: Style])[] = [
@@ -189,12 +178,10 @@ const VERB_STYLES: readonly (readonly [verb: RegExp, style: Style])[] = [
   [/^(?:(?:ask for|try) lock|lock|unlock|grant|release|revoke|expire)(?= )/, 'kind'],
 ];
 
-/** Colours the verb of a command, and dims the value so that the key stands out. */
-function colourCommand(text: string): Line {
+function colourVerb(text: string): Line {
   const [pattern, style] = VERB_STYLES.find(([verb]) => verb.test(text)) ?? [];
   const verb = pattern?.exec(text)?.[0] ?? '';
-  const keyEnd = verb !== '' && text.includes('" = ') ? text.indexOf('" = ') + 1 : text.length;
-  return [span(verb, style), span(text.slice(verb.length, keyEnd)), span(text.slice(keyEnd), 'dim')];
+  return [span(verb, style), span(text.slice(verb.length))];
 }
 
 function padCell(text: string, { align }: Column, width: number): string {

@@ -35,7 +35,7 @@ export class KvStateLoader {
         inspectorState.indexName === 'index'
           ? `raft log state ${log} --at ${row.index}`
           : `raft log state ${log} --revision ${row.index}`;
-      return { type: 'refused', reason: `This pane is only for logs of this program. Use: ${command}` };
+      return { type: 'refused', reason: `This pane is only for logs of this program. Use:\n${command}` };
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
     if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };

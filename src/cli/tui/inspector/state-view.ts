@@ -9,6 +9,7 @@ import type { DetailPane } from './detail-view.ts';
 import { formatCountWithNoun } from './list-view.ts';
 
 type KvPane = Pick<DetailPane, 'title' | 'lines' | 'lineCount'>;
+type Viewport = TerminalSize & { readonly top: number; readonly isBelowDetail: boolean };
 
 /** How many keys are shown above the changed key when the list is too long for the pane. */
 const CONTEXT_KEY_COUNT = 2;
@@ -16,13 +17,11 @@ const CONTEXT_KEY_COUNT = 2;
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
-export function renderKvPane(
-  kvState: StateLookupResult,
-  { rows, columns, top }: TerminalSize & { readonly top: number },
-): KvPane {
+export function renderKvPane(kvState: StateLookupResult, viewport: Viewport): KvPane {
+  const { rows, columns, top } = viewport;
   switch (kvState.type) {
     case 'state':
-      return renderKvContents(kvState, { rows, columns, top });
+      return renderKvContents(kvState, viewport);
     // A machine other than the key-value store: its state is already lines of text.
     case 'machine': {
       const firstLine = Math.min(top, Math.max(0, kvState.lines.length - rows));
@@ -43,7 +42,7 @@ export function renderKvPane(
 /** Renders what the entry changed, then the locks and keys. Until the user scrolls, the changed key is in view. */
 function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
-  { rows, columns, top }: TerminalSize & { readonly top: number },
+  { rows, columns, top, isBelowDetail }: Viewport,
 ): KvPane {
   const [firstChange] = changes;
   const changeDescriptions = [
@@ -58,7 +57,9 @@ function renderKvContents(
     changeDescriptions.length === 0
       ? wrapToLines(noChangeText, columns, 'dim')
       : wrapToLines(`${countPrefix}${changeDescriptions.join('; ')}`, columns, 'note');
-  const summaryLines = summary.slice(0, CHANGE_LINES_MAX);
+  // The detail already describes the change of a single key.
+  const isRepetition = isBelowDetail && changes.length === 1 && locks.changes.length === 0;
+  const summaryLines = isRepetition ? [] : summary.slice(0, CHANGE_LINES_MAX);
   const itemLines = [...renderKeyValueLines(locks, ': '), ...renderKeyValueLines({ items, changes }, ' = ')];
   const omittedKeyCount = keyCount - items.length;
   if (omittedKeyCount > 0)
@@ -101,6 +102,6 @@ function describeKeyChange({ key, before, after }: ReplayedChange): string {
 }
 
 function renderMessagePane(title: string, text: string, columns: number): KvPane {
-  const lines = wrapToLines(text, columns, 'note');
+  const lines = text.split('\n').flatMap((paragraph) => wrapToLines(paragraph, columns, 'note'));
   return { title, lines, lineCount: lines.length };
 }
