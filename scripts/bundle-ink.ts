@@ -11,6 +11,18 @@ const SIMPLE_TEXT = String.raw`/^[\x1b\x20-\x7e\u2026\u2190-\u2193\u2500-\u25ff\
 const PATCHES: readonly (readonly [file: RegExp, before: string | RegExp, after: string])[] = [
   // The views need only `renderToString`. Ink's own terminal handling and its hooks bring a dozen packages.
   [/\/ink\/build\/index\.js$/, /^export .* from '\.\/(render\.js|hooks\/.*)';$/gm, ''],
+  // Yoga would decode its WebAssembly with `fetch`, which first loads Node's whole HTTP client.
+  [
+    /\/yoga-wasm-base64-esm\.js$/,
+    /H="data:application\/octet-stream;base64,([^"]+)";/,
+    'H="yoga.wasm";w=Buffer.from("$1","base64");',
+  ],
+  // The first `Intl.Segmenter` of a process loads Unicode tables, which most screens never need.
+  [
+    /\/slice-ansi\/tokenize-ansi\.js$/,
+    /const GRAPHEME_SEGMENTER = (new Intl\.Segmenter\(.*\));/,
+    'let graphemes; const GRAPHEME_SEGMENTER = { segment: (text) => (graphemes ??= $1).segment(text) };',
+  ],
   [
     /\/ansi-tokenize\/build\/tokenize\.js$/,
     'const segmenter = new Intl.Segmenter(undefined, { granularity: "grapheme" });',

@@ -4,6 +4,7 @@ import { Box } from 'ink';
 import type { ReactElement } from 'react';
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
 import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
@@ -124,11 +125,11 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     log.damageCount === 0
       ? span(`no damage${soFar}`, 'healthy')
       : span(`${formatCountWithNoun(log.damageCount, 'damage', 'damages')}${soFar}`, 'fatal');
-  const position = Math.min(state.cursor + 1, log.rowCount).toLocaleString('en');
+  const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
   return {
     title: [span(name, 'bold'), ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'))],
     titleRight: [span(`${formatEntryCount(state, log, selectionLabel)}, `), damage],
-    footer: line(`row ${position} of ${log.rowCount.toLocaleString('en')}`, 'dim'),
+    footer: line(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'),
     children: [...renderEntryList(state, log, data.rowContents), ...renderNoMatchNote(state, data, listColumns)],
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 1 + PANEL_FRAME.rows }),
   };
@@ -198,7 +199,7 @@ function listActivities({
 
 function describeSearch(search: RunningSearch): string {
   if ('time' in search) return `going to ${search.time} (Esc stops)`;
-  return `searching /${search.pattern}/ at row ${search.reachedRow.toLocaleString('en')}`;
+  return `searching /${search.pattern}/ at row ${groupDigits(search.reachedRow)}`;
 }
 
 function formatProgress(done: number, total: number): string {
@@ -214,7 +215,7 @@ function formatEntryCount(
   if (filter === undefined && selectionLabel === undefined) return formatCountWithNoun(entryCount, 'entry', 'entries');
   // `readCount` counts the entries read, matching or not. With an index range, that may be only a part of the log.
   const suffix = filter === undefined && selectionLabel?.hasIndexRange === true ? ' read' : '';
-  return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
+  return `${groupDigits(entryCount)} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
 
 function renderNoMatchNote(

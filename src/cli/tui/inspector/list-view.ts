@@ -10,6 +10,7 @@ import type {
 } from '../../../inspect/browse/row-index.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
+import { groupDigits } from '../../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
@@ -145,7 +146,7 @@ export function renderDamage(damage: IndexedDamage): Span {
 
 /** Like `pluralize`, but with thousands separators. */
 export function formatCountWithNoun(count: number, singular: string, plural?: string): string {
-  return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
+  return `${groupDigits(count)} ${pluralizeNoun(count, singular, plural)}`;
 }
 
 export function findRow(log: RowLookup, rowNumber: number): IndexedRow | undefined {
