@@ -8,7 +8,6 @@ import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';

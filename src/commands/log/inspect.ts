@@ -13,7 +13,6 @@ import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import {
   type InspectRow,
@@ -61,6 +60,9 @@ is read-only and works while a node is writing: an unfinished write does not cou
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
+    const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
+    // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
+    const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
     const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
     if (flags.follow && (log === STDIO_PATH || (await getReadablePath(log)) !== log))
       throw createUsageError('--follow does not work with standard input or an archive.', [
@@ -68,16 +70,17 @@ is read-only and works while a node is writing: an unfinished write does not cou
       ]);
     const { location, writerStatus } = await this.requirePast(log, flags);
     const selection = await resolveSelection(location, flags, this.note);
-    const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
     throwIfForeignLog(location, machine);
     // Starting a replay throws if the machine does not match the log. Fail now, not when the user opens the state view.
     if (machine !== undefined) await startReplay(location, { machine });
-    if (isFullScreen) {
+    if (inspectorModule !== undefined) {
+      const { runInspector } = await inspectorModule;
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const request = { location, writerStatus, machine, ...selectionOptions, name: log };
-      return await this.#runFullScreen({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
+      const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
+      return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
     }
     await loadMemberNames(location, this.#members);
     this.print(formatInspectHeading(getIndexName(location)));
@@ -98,12 +101,6 @@ is read-only and works while a node is writing: an unfinished write does not cou
     if (this.jsonEnabled()) return {};
     const previewMax = process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
     return { previewMax, members: this.#members };
-  }
-
-  async #runFullScreen(request: InspectRequest): Promise<void> {
-    // Imported lazily, because Ink, the terminal UI library, is slow to load and alters output that goes to a pipe.
-    const { runInspector } = await import('../../cli/tui/inspector/run-inspector.ts');
-    if ((await runInspector(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
   async #printAndFollow(

@@ -1,5 +1,4 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';

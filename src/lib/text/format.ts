@@ -45,8 +45,13 @@ export function formatPercent(ratio: number | null): string {
 export function formatCount(count: number | null): string {
   if (count === null) return UNKNOWN_VALUE;
   const rounded = Math.round(count);
-  if (rounded < 100_000) return rounded.toLocaleString('en');
+  if (rounded < 100_000) return groupDigits(rounded);
   return rounded < 10_000_000 ? `${Math.floor(rounded / 1_000)}k` : `${Math.floor(rounded / 1_000_000)}M`;
+}
+
+/** Formats an integer as `1,204`. The first call of `toLocaleString` loads locale data, which delays a first frame. */
+export function groupDigits(integer: number): string {
+  return String(integer).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 const UNITS_ABOVE_SECOND = [

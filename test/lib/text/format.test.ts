@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatBytes, formatDuration } from '../../../src/lib/text/format.ts';
+import { formatBytes, formatDuration, groupDigits } from '../../../src/lib/text/format.ts';
 
 it.each([
   [740, '1 s', '740 ms', '740 milliseconds'],
@@ -22,4 +22,8 @@ it.each([
 ])('formats %d bytes as "%s" or "%s"', (bytes, sentence, binary) => {
   expect(formatBytes(bytes)).toBe(sentence);
   expect(formatBytes(bytes, 'binary')).toBe(binary);
+});
+
+it.each([0, 999, 1_000, -123, -1_204, 123_456, 7_000_000])('groups the digits of %i as English does', (integer) => {
+  expect(groupDigits(integer)).toBe(integer.toLocaleString('en'));
 });
