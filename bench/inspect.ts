@@ -45,7 +45,7 @@ async function measure(log: string): Promise<void> {
   try {
     await terminal.shows(/>.* put "key1" /);
     note('first rows, from the start', performance.now() - begunMs);
-    await timed('one row down while Ink loads', terminal, 'j', />.* put "key2" /);
+    await timed('first row down', terminal, 'j', />.* put "key2" /);
     await terminal.shows(/indexing [1-9]/);
     await timed('one row down while it indexes', terminal, 'j', />.* put "key3" /);
     await timed('one page down while it indexes', terminal, ' ', />.* put "key20" /);
