@@ -35,6 +35,9 @@ function reopenPipe(fd: number): Socket | undefined {
     // The new reader of a named pipe is never told that the writer has already left.
     if (readable && !readlinkSync(path).startsWith('pipe:')) return undefined;
     const flags = constants.O_NONBLOCK | (readable ? constants.O_RDONLY : constants.O_WRONLY);
+    // This descriptor stays open, so that the reader sees the end only after Node.js has restored the terminal's mode.
+    // A shell that reads `<(raft …)` sets a mode of its own at that point.
+    if (!readable) openSync(path, flags);
     return new Socket({ fd: openSync(path, flags), readable, writable: !readable });
   } catch {
     return undefined;
