@@ -8,6 +8,7 @@ import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
+import { findLocalCluster } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
@@ -71,8 +72,11 @@ is 3 if any does. Members of one cluster are compared at the newest revision tha
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     const names = argv.length > 1 ? argv.map(String) : await listLogs(args.logs, flags.dir);
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
-    if (names.length < 2 || names.length > MEMBERS_MAX)
-      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, ['raft log diff LOG LOG']);
+    if (names.length < 2 || names.length > MEMBERS_MAX) {
+      const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
+      const example = nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`;
+      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, [example]);
+    }
     if (new Set(names).size < names.length) throw createUsageError('One log is named twice.', ['Name each log once.']);
     const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);

@@ -88,7 +88,7 @@ const ROWS: readonly Row[] = [
   },
   {
     when: 'the command line is wrong',
-    typed: ['kv set a b DIR', 'log diff node1 DIR', 'config set node1 node1 TLS', 'leader transfer nobody SERVER'],
+    typed: ['kv putt a b DIR', 'log diff node1 DIR', 'config set node1 node1 TLS', 'leader transfer nobody SERVER'],
     prints: ['kv put a b', 'log diff node1 node2 node3', 'config get'],
   },
   {
