@@ -89,7 +89,8 @@ function withForgedHeaders(dice: Dice, { bytes, ...request }: FuzzRequest, { tok
 }
 
 function complaintAbout(request: FuzzRequest, { responses }: RawOutcome, { who, may }: Intruder): string[] {
-  const target = /^\S+ ([^\s?]+)/.exec(request.bytes.toString('latin1'))?.[1] ?? '';
+  // Node's parser skips blank lines before a request, and repeated spaces in its first line.
+  const target = /^[\r\n]*\S+ +([^\s?]+)/.exec(request.bytes.toString('latin1'))?.[1] ?? '';
   const path = target.replace(/^https?:\/\/[^/]*/i, '');
   return responses
     .filter(({ status }) => status < 300 && !may.has(path))
