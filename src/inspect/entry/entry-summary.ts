@@ -54,7 +54,7 @@ function formatLevel({ level }: { readonly level: number }): string {
   return `level ${level}`;
 }
 
-export function formatKvCommand(command: KvCommand): string {
+function formatKvCommand(command: KvCommand): string {
   const quote = (text: string) => JSON.stringify(text);
   switch (command.op) {
     case 'put':

@@ -169,6 +169,6 @@ export function parseKvPayload(payload: AnyPayload): KvCommand | null {
 }
 
 /** Returns the operation in an entry of a `defineMachine` machine, such as `queue.add` or `queue:enable`. */
-export function findDefinedOperation(payload: AnyPayload): string | undefined {
+function findDefinedOperation(payload: AnyPayload): string | undefined {
   return 'command' in payload ? findCommandHead(payload.command) : undefined;
 }
