@@ -61,14 +61,14 @@ describe('raft log verify', () => {
     expect(late.stdout).toContain(`\nraft log repair ${path}   #`);
   });
 
-  it('asks for one of the nodes if it is given the directory of a cluster', async () => {
+  it('names the missing node if it is given a cluster that has never run', async () => {
     const cwd = temporaryDirectory();
     await createCluster(join(cwd, 'raft-data'), { machine: 'kv', ports: [7600, 7601, 7602] });
 
     const { code, stderr } = await raft(['log', 'verify', 'raft-data'], { cwd });
 
     expect(code).toBe(66);
-    expect(stderr).toContain('\n  Use one of its nodes, for example: raft log inspect node1\n');
+    expect(stderr).toContain('raft-data/node1 does not exist.');
   });
 
   it('reads a log whose lock cannot be read, and leaves the writer unknown', async () => {

@@ -30,7 +30,7 @@ describe('raft top on a terminal', () => {
     terminal.resize(80, 24);
     await terminal.shows(/^│ Writes are accepted/m);
     terminal.type('i');
-    await terminal.shows(/^node1 .*entr/m);
+    await terminal.shows(/^╭ node1 .*entr/m);
     terminal.type('q');
     await terminal.shows(/^│ Writes are accepted/m);
     terminal.type('q');
