@@ -9,11 +9,11 @@ import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
 import { eventually } from './eventually.ts';
 import type { Failpoint } from './failpoint-node.ts';
+import { reservePorts } from './reserve-ports.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 
 const PROGRAM = join(import.meta.dirname, 'failpoint-node.ts');
@@ -54,7 +54,7 @@ export class ChangingCluster {
   }
 
   static async start(size: number): Promise<ChangingCluster> {
-    const ports = await findFreePorts(size);
+    const ports = await reservePorts(size);
     const cluster = new ChangingCluster(ports);
     onTestFinished(() => cluster.#end());
     await cluster.#build();
@@ -66,7 +66,7 @@ export class ChangingCluster {
 
   /** Starts nodes that wait to be made members. */
   async standby(count: number): Promise<readonly ChangingNode[]> {
-    const nodes = (await findFreePorts(count)).map((port) => this.#launch(port, undefined));
+    const nodes = (await reservePorts(count)).map((port) => this.#launch(port, undefined));
     for (const { url } of nodes)
       await eventually(`${url} introduces itself`, async () => (await introduces(url)) || undefined);
     return nodes;

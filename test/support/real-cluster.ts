@@ -12,8 +12,8 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import type { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Caller } from '../../src/net/tls/roles.ts';
-import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { eventually } from './eventually.ts';
+import { reservePorts } from './reserve-ports.ts';
 import { type AtEnd, temporaryDirectory } from './temporary-directory.ts';
 
 /** The built program of this version. */
@@ -68,7 +68,7 @@ export class RealCluster {
   static async start(size: number, authority?: CertificateAuthority, first: FirstStart = {}): Promise<RealCluster> {
     const { atEnd = onTestFinished } = first;
     const directory = temporaryDirectory(atEnd);
-    const ports = await findFreePorts(size);
+    const ports = await reservePorts(size);
     const members = ports.map((port, i) => ({
       id: String(FIRST_ID + BigInt(i)),
       url: `${authority === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
@@ -137,7 +137,7 @@ export class RealCluster {
 
   /** Starts a new node without TLS, and waits until it is a voter and all nodes have the same log. */
   async join(program = THIS_PROGRAM): Promise<RealNode> {
-    const [port] = await findFreePorts(1);
+    const [port] = await reservePorts(1);
     const first = requirePresent(this.nodes[0], 'a node');
     const directory = dirname(first.dataDir);
     const name = `node${this.nodes.length + 1}`;
