@@ -132,7 +132,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
       (path) =>
         `The log in ${path} does not continue any database or backup given. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
-    `Writes after revision ${formatExact(revision)} may be missing: writes lost from the end of the log leave no trace.`,
+    `Writes after revision ${formatExact(revision)} may be missing: the most recent writes can be lost without a trace.`,
     uncommittedCount > 0 &&
       `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
