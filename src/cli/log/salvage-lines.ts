@@ -3,6 +3,7 @@
 import type { DoubtfulKey, SalvageReport } from '../../inspect/salvage/salvage.ts';
 import { formatSalvagedRestore } from '../../inspect/systems/etcd/advice/procedures.ts';
 import { REPLACED_LEASE_TTL_SECONDS } from '../../inspect/systems/etcd/salvage/backup.ts';
+import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
@@ -55,7 +56,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   const { revision, certainCount, exposedCount, doubtfulKeys, members } = report;
   const counts = countDoubts(doubtfulKeys);
   const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
-    (name) => `${formatExact(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
+    (name) => `${groupDigits(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
   );
   const sentences = [
     certainCount === 0 ? 'No key is certain.' : `${countNoun(certainCount, 'key is', 'keys are')} certain.`,
@@ -63,7 +64,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
       `${countNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
     doubts.length > 0 && `${doubts.join(', ')}.`,
     doubts.length + exposedCount > 0 && `See ${names.report}.`,
-    isComplete(report) && `The backup is complete up to revision ${formatExact(revision)}.`,
+    isComplete(report) && `The backup is complete up to revision ${groupDigits(revision)}.`,
   ];
   const mayBeDeleted = doubtfulKeys.filter(
     ({ doubts: each }) => each.includes('deleted') && !each.includes('unreadable'),
@@ -91,13 +92,8 @@ function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: Sal
   return hasAllUsers && problemCount + report.replacedLeaseCount + badFileCount === 0;
 }
 
-/** Never rounds, because revisions and the number of saved keys must be exact. */
-function formatExact(count: number): string {
-  return count.toLocaleString('en-US');
-}
-
 function countNoun(count: number, singular: string, plural?: string): string {
-  return `${formatExact(count)} ${pluralizeNoun(count, singular, plural)}`;
+  return `${groupDigits(count)} ${pluralizeNoun(count, singular, plural)}`;
 }
 
 function formatDoubtfulKey({ key, object, doubts }: DoubtfulKey): string {
@@ -117,8 +113,8 @@ function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
 function listWarnings(report: SalvageReport): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
   const { replacedLeaseCount, uncommittedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
-  const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => formatExact(each ?? 0));
-  const places = lostRanges.length > 1 ? `, in ${formatExact(lostRanges.length)} places` : '';
+  const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => groupDigits(each ?? 0));
+  const places = lostRanges.length > 1 ? `, in ${groupDigits(lostRanges.length)} places` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
   return [
     ...damagedBackups.map(
@@ -132,14 +128,14 @@ function listWarnings(report: SalvageReport): readonly string[] {
       (path) =>
         `The log in ${path} does not continue any database or backup given. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
-    `Writes after revision ${formatExact(revision)} may be missing: the most recent writes can be lost without a trace.`,
+    `Writes after revision ${groupDigits(revision)} may be missing: the most recent writes can be lost without a trace.`,
     uncommittedCount > 0 &&
       `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&
       'Users and roles are lost, so the restored cluster is open: anyone who reaches it can read and write all keys.',
     authenticationRevision !== undefined &&
-      `Changes to users and roles after revision ${formatExact(authenticationRevision)} may be missing.${isOpen}`,
+      `Changes to users and roles after revision ${groupDigits(authenticationRevision)} may be missing.${isOpen}`,
     usersWithoutPassword.length > 0 &&
       `These users have lost their passwords: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
     replacedLeaseCount > 0 &&
