@@ -80,7 +80,7 @@ export const HEADER_FIELD = 100;
 export const COMPACTION_FIELD = 7;
 export const LEASE_GRANT_FIELD = 8;
 export const LEASE_REVOKE_FIELD = 9;
-const ALARM_FIELD = 10;
+export const ALARM_FIELD = 10;
 /** The requests that switch authentication on or off, or change a user or a role. */
 const AUTH_CHANGE_FIELDS = [1000, 1011, 1100, 1101, 1103, 1104, 1105, 1200, 1201, 1203, 1204];
 

@@ -1,5 +1,17 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import type { BinaryKey, EtcdRequest, Operation, OtherRequest, Put, RequestHeader, Transaction } from '../request.ts';
+import {
+  ALARM_FIELD,
+  type BinaryKey,
+  COMPACTION_FIELD,
+  type EtcdRequest,
+  LEASE_GRANT_FIELD,
+  LEASE_REVOKE_FIELD,
+  type Operation,
+  type OtherRequest,
+  type Put,
+  type RequestHeader,
+  type Transaction,
+} from '../request.ts';
 import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import type { AuthStore } from './permissions.ts';
 
@@ -178,17 +190,16 @@ export class EtcdReplay {
     );
   }
 
-  /** Dispatches on the protobuf field: compaction (7), lease grant (8), lease revocation (9), alarm (10), or auth. */
   #applyNonKeyRequest({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
     if (request === undefined) return NO_CHANGES;
-    if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
-    else if (field === 8) {
+    if (field === COMPACTION_FIELD) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
+    else if (field === LEASE_GRANT_FIELD) {
       if (this.#hasAlarm(NO_SPACE_ALARM)) return createRefusedResult('no space (NOSPACE alarm)');
       // etcdserverpb.LeaseGrantRequest: TTL = 1, ID = 2.
       if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_TTL_SECONDS_MAX) this.keys.grantLease(request.getUint64(2));
-    } else if (field === 9) return this.#revokeLease(request.getUint64(1), header);
-    else if (field === 10) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
+    } else if (field === LEASE_REVOKE_FIELD) return this.#revokeLease(request.getUint64(1), header);
+    else if (field === ALARM_FIELD) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
     else this.#permissions?.applyAuthRequest(field, data, header);
     return NO_CHANGES;
   }
@@ -214,8 +225,11 @@ export class EtcdReplay {
   }
 }
 
-/** The InternalRaftRequest fields for compaction, lease grant and lease revocation. */
-const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
+const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([
+  COMPACTION_FIELD,
+  LEASE_GRANT_FIELD,
+  LEASE_REVOKE_FIELD,
+]);
 
 /** The longest TTL that etcd grants (lease.MaxLeaseTTL). */
 const LEASE_TTL_SECONDS_MAX = 9_000_000_000n;
