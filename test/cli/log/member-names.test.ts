@@ -9,16 +9,18 @@ import { inspectLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { compareNodeIds, nodeId } from '../../../src/raft/model/brands.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { collect, segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('the table and the search use the names of the cluster around a log', async () => {
   const { dir, nodes } = await createCluster(temporaryDirectory(), { machine: 'kv', ports: [1, 2] });
-  const ids = nodes.map(({ id }) => id);
+  const ids = nodes.map(({ id }) => nodeId(id));
   const entries = entriesOf([
     [1, { session: 1, sequence: 1, text: '{"op":"put","key":"a","value":"b"}' }],
-    [1, { voters: ids, oldVoters: ids.slice(0, 1) }],
+    // The ids are random, and a configuration lists them in order.
+    [1, { voters: ids.toSorted(compareNodeIds), oldVoters: ids.slice(0, 1) }],
   ]);
   mkdirSync(join(dir, 'node1/log'), { recursive: true });
   writeFileSync(join(dir, 'node1', segmentName(1)), encodeFrames(entries));
