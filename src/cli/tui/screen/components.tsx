@@ -1,7 +1,7 @@
 // The building blocks of the full-screen views. Ink computes their sizes and positions, and draws their borders.
 
 import { Box, type BoxProps, type DOMElement, measureElement, Transform } from 'ink';
-import { type ReactNode, useLayoutEffect, useRef, useState } from 'react';
+import { createContext, type ReactNode, useContext, useRef } from 'react';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { BORDER_COLOURS, toAnsiText } from './ansi-styles.ts';
 import {
@@ -19,6 +19,9 @@ import { measurePage, type PageText } from './page-view.ts';
 /** Prepared lines, or a function that prepares them for the space that the layout provides. */
 type Content = readonly Line[] | ((size: TerminalSize) => readonly Line[]);
 
+/** The height of the screen, which is the most lines that any box can need. */
+const ScreenRows = createContext(0);
+
 interface ScreenProps {
   readonly size: TerminalSize;
   /** The last row: keys, a prompt or a message. */
@@ -33,7 +36,7 @@ export function Screen({ size, status, statusRight = [], children }: ScreenProps
   return (
     <Box width={size.columns} height={size.rows} flexDirection="column">
       <Box height={size.rows - 1} flexDirection="column">
-        {children}
+        <ScreenRows value={size.rows}>{children}</ScreenRows>
       </Box>
       <Box columnGap={statusRight.length === 0 ? 0 : 1}>
         <Rows flexGrow={1} height={1}>
@@ -129,23 +132,28 @@ export function Page({ title, page: { lines, legend, keyHints }, size, top, stat
 /** Lines without a frame, cut to the size of their box. Without `flexGrow`, the box is as high as the lines. */
 export function Rows({ children, ...box }: BoxProps & { readonly children: Content }): ReactNode {
   const ref = useRef<DOMElement>(null);
-  const [{ width, height }, setSize] = useState({ width: 0, height: 0 });
-  useLayoutEffect(() => setSize(measureElement(ref.current as DOMElement)), []);
+  const screenRows = useContext(ScreenRows);
   const isPrepared = typeof children !== 'function';
-  const prepare = isPrepared ? () => children : children;
-  const lines = width > 0 && height > 0 ? prepare({ columns: width, rows: height }).slice(0, height) : [];
+  let lines: readonly string[] | undefined;
+  // Ink calls this after the layout, so the size of the box is known without a second render.
+  const renderLine = (_: string, i: number): string => {
+    lines ??= renderContent(children, measureElement(ref.current as DOMElement));
+    return lines[i] ?? '';
+  };
   // Ink gets placeholders to measure, because measuring text is slow, and Ink caches each measured text forever.
   return (
     <Box ref={ref} flexShrink={0} height={isPrepared && !box.flexGrow ? children.length : undefined} {...box}>
       <Box position="absolute">
-        <Box position="absolute">
-          <Transform transform={(_, i) => toAnsiText(truncateLine(escapeSpans(lines[i] ?? []), width))}>
-            {lines.map(() => ' ').join('\n')}
-          </Transform>
-        </Box>
+        <Transform transform={renderLine}>{'\n'.repeat(isPrepared ? children.length : screenRows)}</Transform>
       </Box>
     </Box>
   );
+}
+
+function renderContent(content: Content, { width, height }: ReturnType<typeof measureElement>): readonly string[] {
+  if (width <= 0 || height <= 0) return [];
+  const lines = typeof content === 'function' ? content({ columns: width, rows: height }) : content;
+  return lines.slice(0, height).map((each) => toAnsiText(truncateLine(escapeSpans(each), width)));
 }
 
 function addMargins(text: Line | undefined, columns: number): Line {
