@@ -1,9 +1,16 @@
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { fasterInk } from './bundle-ink.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
+
+/**
+ * Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
+ * `import.meta.url`, which is undefined once an application has bundled this code as CommonJS.
+ */
+const DEFINE_REQUIRE =
+  "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(process.execPath);\n";
 
 /**
  * Bundles the program and its dependencies into a directory: reading hundreds of small files would take longer than most
@@ -12,7 +19,7 @@ export const ROOT = join(import.meta.dirname, '..');
 export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Promise<Metafile> {
   const commands = readdirSync(join(ROOT, 'src/commands'), { recursive: true, encoding: 'utf8' });
   rmSync(join(outdir, 'chunks'), { recursive: true, force: true });
-  const { metafile } = await build({
+  const { metafile, outputFiles } = await build({
     absWorkingDir: ROOT,
     entryPoints: [
       { in: 'src/index.ts', out: 'index' },
@@ -34,20 +41,34 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     format: 'esm',
     platform: 'node',
     target: 'node20',
-    // Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
-    // `import.meta.url`, which is undefined once an application has bundled this code as CommonJS.
-    banner: {
-      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(process.execPath);",
-    },
     define: { 'process.env.NODE_ENV': '"production"', 'process.env.DEV': '"false"' },
     minifySyntax: true,
     // Optional dependencies of oclif and Ink, for their own development.
     external: ['typescript', 'ts-node', 'tsx', './devtools.js'],
     metafile: true,
+    write: false,
     logLevel: 'warning',
     plugins: [fileCompletion, fasterInk, ...plugins],
   });
+  for (const { path, text } of outputFiles) {
+    const code = dropRedundantImports(text, relative(ROOT, path), metafile);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code);
+  }
   return metafile;
+}
+
+/**
+ * esbuild makes an entry point import every chunk that it needs, even those that another chunk already imports. Node
+ * resolves each import separately, which adds up at every start.
+ */
+function dropRedundantImports(code: string, path: string, { outputs }: Metafile): string {
+  const listImports = (file: string) =>
+    (outputs[file]?.imports ?? []).filter(({ kind }) => kind === 'import-statement').map((each) => each.path);
+  const indirect = new Set(listImports(path).flatMap(listImports));
+  return code.replace(/^import "(\.[^"]+)";\n/gm, (statement, target) =>
+    indirect.has(join(dirname(path), target)) ? '' : statement,
+  );
 }
 
 /**
