@@ -1,16 +1,17 @@
-// Makes Ink load and draw faster in the bundle. Ink treats each cell of each frame as a possible emoji with styles of
-// its own, which took three quarters of the time of a frame.
+// Makes Ink load and draw faster in the bundle, because the first frame of a full-screen view has to wait for it.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
 
-/** Text in which each UTF-16 code unit is a character of its own, so that it needs no `Intl.Segmenter`. */
-const SIMPLE_TEXT = String.raw`/^[\x1b\x20-\x7e\u2026\u2190-\u2193\u2500-\u25ff\u2605]*$/`;
-
 const PATCHES: readonly (readonly [file: RegExp, before: string | RegExp, after: string])[] = [
   // The views need only `renderToString`. Ink's own terminal handling and its hooks bring a dozen packages.
   [/\/ink\/build\/index\.js$/, /^export .* from '\.\/(render\.js|hooks\/.*)';$/gm, ''],
+  [
+    /\/ink\/build\/renderer\.js$/,
+    "import Output from './output.js';",
+    `import { Output } from ${JSON.stringify(join(import.meta.dirname, 'ink-output.ts'))};`,
+  ],
   // Yoga would decode its WebAssembly with `fetch`, which first loads Node's whole HTTP client.
   [
     /\/yoga-wasm-base64-esm\.js$/,
@@ -22,23 +23,6 @@ const PATCHES: readonly (readonly [file: RegExp, before: string | RegExp, after:
     /\/slice-ansi\/tokenize-ansi\.js$/,
     /const GRAPHEME_SEGMENTER = (new Intl\.Segmenter\(.*\));/,
     'let graphemes; const GRAPHEME_SEGMENTER = { segment: (text) => (graphemes ??= $1).segment(text) };',
-  ],
-  [
-    /\/ansi-tokenize\/build\/tokenize\.js$/,
-    'const segmenter = new Intl.Segmenter(undefined, { granularity: "grapheme" });',
-    `let graphemes;
-    const segmenter = {
-      segment: (text) => ${SIMPLE_TEXT}.test(text)
-        ? text.split('').map((segment, index) => ({ segment, index }))
-        : (graphemes ??= new Intl.Segmenter()).segment(text),
-    };`,
-  ],
-  // Neighbours in the same style share one list of styles, so that they can be compared by identity.
-  [
-    /\/ansi-tokenize\/build\/styledChars\.js$/,
-    /\.\.\.token,\s+styles: \[\.\.\.codes\],(.*)else \{(\s+ret \+=)/s,
-    `type: 'char', value: token.value, fullWidth: token.fullWidth, styles: codes,$1
-    else if (chars[i - 1].styles !== char.styles && chars[i - 1].styles.length + char.styles.length > 0) {$2`,
   ],
 ];
 
