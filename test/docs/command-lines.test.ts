@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { expandAlias } from '../../src/cli/aliases.ts';
 import { problemOf } from '../support/calls.ts';
 import { blocksOf, codeIn, documents, proseOf, readDocument } from './markdown.ts';
 
@@ -25,7 +26,7 @@ function callsIn(line: string): readonly string[] {
       .trim()
       .replace(/ +#.*$/, '')
       .replace(/ +[<>].*$/, '');
-    return CALL.test(call) ? [call.replace(CALL, '')] : [];
+    return CALL.test(call) ? [expandAlias(call.replace(CALL, '').split(' ')).join(' ')] : [];
   });
 }
 
