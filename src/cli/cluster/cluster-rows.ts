@@ -34,7 +34,7 @@ export function renderNetworkFaults(
 ): readonly string[] {
   const lines = nodes.flatMap(({ name, url }) => {
     const unreachable = nodes.filter((to) => blockedLinks.some((link) => link.from === url && link.to === to.url));
-    return unreachable.length === 0 ? [] : [`${name} does not reach ${unreachable.map((to) => to.name).join(', ')}.`];
+    return unreachable.length === 0 ? [] : [`${name} cannot reach ${unreachable.map((to) => to.name).join(', ')}.`];
   });
   if (delayMs > 0) lines.push(`Latency added between the nodes: ${delayMs} ms.`);
   return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];

@@ -13,7 +13,7 @@ const RECONNECT_TIMEOUT_MS = 2_500;
 export class ClusterHeal extends BaseCommand {
   static override summary = 'Heal a network partition of a local cluster.';
 
-  static override description = prose`Also removes the network faults that raft chaos leaves behind if it is killed.`;
+  static override description = prose`Also removes any network faults left behind by a killed raft chaos.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 
@@ -24,8 +24,9 @@ export class ClusterHeal extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
-    await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
-    this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'All nodes reach each other again.');
+    const isConnected = await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
+    this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'Removed all injected network faults.');
+    if (!isConnected) this.note('Some nodes have not reconnected yet. To see which: raft status');
   }
 }
 

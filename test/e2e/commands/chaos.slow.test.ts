@@ -1,7 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CLUSTER_FILE } from '../../../src/operate/local/names.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
+import { raft } from './runner.ts';
 
 let cluster: TestCluster;
 
@@ -19,7 +21,7 @@ describe('a partition', () => {
     const { code, stdout } = await cluster.run('cluster', 'partition', old.name);
 
     expect(code).toBe(0);
-    expect(stdout).toMatch(new RegExp(`^${old.name} does not reach node\\d, node\\d\\.$`, 'm'));
+    expect(stdout).toMatch(new RegExp(`^${old.name} cannot reach node\\d, node\\d\\.$`, 'm'));
     await eventually('another node leads', async () => {
       const statuses = await Promise.all(['node1', 'node2', 'node3'].map((name) => cluster.status(name)));
       return statuses.some((status) => status?.role === 'leader' && status.term > old.term);
@@ -29,8 +31,22 @@ describe('a partition', () => {
     expect((await cluster.run('cluster', 'status')).stdout).toContain('raft cluster heal');
   });
 
+  it('is reported if it outlasts raft cluster heal', async () => {
+    // The nodes do not read the network file of a copy, so their links stay down, as they would behind a firewall.
+    const copy = join(cluster.dir, 'copy');
+    mkdirSync(copy);
+    copyFileSync(join(cluster.dir, CLUSTER_FILE), join(copy, CLUSTER_FILE));
+    for (const name of ['node1', 'node2', 'node3']) symlinkSync(join(cluster.dir, name), join(copy, name));
+
+    await eventually('the broken links are reported', async () =>
+      (await raft(['cluster', 'heal', '--dir', copy])).stderr.includes('Some nodes have not reconnected yet.'),
+    );
+  });
+
   it('is healed, and the node catches up', async () => {
-    expect((await cluster.run('cluster', 'heal')).code).toBe(0);
+    const { code, stdout } = await cluster.run('cluster', 'heal');
+
+    expect({ code, stdout }).toEqual({ code: 0, stdout: 'Removed all injected network faults.\n' });
 
     await eventually('all nodes have applied the same', async () => {
       const statuses = await Promise.all(['node1', 'node2', 'node3'].map((name) => cluster.status(name)));
