@@ -223,9 +223,9 @@ export abstract class BaseCommand extends Command {
   }
 }
 
-/** A template tag for help text that collapses whitespace. `--help` wraps the result to the terminal width. */
+/** A template tag for help text that joins the lines of each paragraph. `--help` wraps them to the terminal width. */
 export function prose(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw({ raw: parts }, ...values)
-    .replaceAll(/\s+/g, ' ')
+    .replaceAll(/\s+/g, (space) => (space.includes('\n\n') ? '\n\n' : ' '))
     .trim();
 }

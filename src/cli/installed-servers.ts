@@ -25,7 +25,7 @@ export function requireInstalledServers(options: DiscoveryOptions, root = '/'): 
   if (usable.length > 0 && process.stdout.isTTY && !isJson) return usable;
   const suggestions = [
     ...servers.map((server) => `${formatCommand(server)}   # ${describeServer(server)}`),
-    ...(wasDenied ? ['This machine has files of etcd, Consul, Nomad or Vault that you may not read. Try sudo.'] : []),
+    ...(wasDenied ? ['Permission denied for some etcd, Consul, Nomad or Vault files on this host. Try sudo.'] : []),
     ...failure.suggestions,
   ];
   throw new RaftError(failure.code, failure.message, { suggestions });

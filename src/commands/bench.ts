@@ -18,8 +18,8 @@ export class Bench extends BaseCommand {
   static override summary = 'Measure the throughput and latency of a cluster.';
 
   static override description =
-    prose`All requests go to the leader. The keys bench/0, bench/1 and so on stay in the store. With --rate, the latency
-of a request includes its wait for a free connection. To measure a leader on another machine, name it with --server.`;
+    prose`Sends all requests to the leader. If it is on another host, pass its address with --server. The keys bench/0,
+bench/1 and so on stay in the store. With --rate, latency includes the wait for a free connection.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -37,13 +37,13 @@ of a request includes its wait for a free connection. To measure a leader on ano
     keys: countFlag({ description: `Number of keys. Default: ${DEFAULT_KEY_COUNT}.`, max: 1e9 }),
     rate: countFlag({ description: 'Requests per second. Default: as many as possible.', max: 1e6 }),
     reads: integerFlag({
-      description: 'Percentage of linearizable reads. Default: 0.',
+      description: 'Percentage of requests that are linearizable reads. Default: 0.',
       helpValue: 'PERCENT',
       min: 0,
       max: 100,
     }),
     size: sizeFlag({
-      description: `Length of a value in bytes, or with a unit: 16k and 16KiB are 16384, 16KB is 16000. Default: ${DEFAULT_VALUE_BYTES}.`,
+      description: `Value size, in bytes or with a unit (16k = 16KiB = 16384; 16KB = 16000). Default: ${DEFAULT_VALUE_BYTES}.`,
       min: 0,
       max: COMMAND_BYTES_MAX / 2,
     }),
@@ -56,7 +56,7 @@ of a request includes its wait for a free connection. To measure a leader on ano
     const { url, name: leaderName } = await withClient(flags, (client) => client.leader());
     if (url === null) throw createUsageError('The leader has no address.');
     if (flags.server === undefined && !isLoopbackUrl(url))
-      throw createUsageError(`The leader runs on another machine. To measure it, add --server ${url}`);
+      throw createUsageError(`The leader is on another host. To measure it, add --server ${url}`);
     requireMachine('kv', (await withClient(flags, (client) => client.status(url))).machine);
     const settings = {
       url,

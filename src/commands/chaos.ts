@@ -29,15 +29,15 @@ const PROGRESS_REFRESH_MS = 500;
 const RECORDING_INTERVAL_MS = 500;
 
 export class ChaosCommand extends BaseCommand {
-  static override summary = 'Test a local cluster: cause random faults while clients read and write.';
+  static override summary = 'Inject random faults into a local cluster while clients read and write.';
 
   static override description =
-    prose`Kills, pauses and isolates nodes, and changes their votes. Then it repairs everything, and checks that no
-acknowledged write is lost, that the history of the clients is linearizable, and that a lock has one holder at a time.
-The exit code is 4 if a check fails,
-and 5 if the cluster does not recover. The keys of the clients begin with chaos/, and are deleted if all checks pass.
-A defined machine gets random commands, which stay in its state, and is compared with a replay of the log.
-Ctrl-C stops the faults early.`;
+    prose`Kills, pauses and demotes nodes, and disrupts the network. Then it undoes the faults, and checks that no
+acknowledged write was lost, that the client history is linearizable, and that lock holders never overlapped. The exit
+code is 4 if a check fails, and 5 if the cluster does not recover. Press Ctrl-C to skip to the checks.
+
+Test keys start with chaos/, and are deleted if all checks pass. A state machine built with defineMachine gets random
+commands instead, which change its state permanently, and is checked against a replay of the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -47,23 +47,21 @@ Ctrl-C stops the faults early.`;
   static override flags = {
     duration: secondsFlag({
       char: 'd',
-      description: `How long faults happen. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
+      description: `How long to inject faults. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
     }),
     'lock-clients': integerFlag({
       min: 0,
       max: 1_000,
-      description: `How many clients compete for one lock. Default: ${DEFAULT_LOCK_CLIENTS}.`,
+      description: `Number of clients that compete for one lock. Default: ${DEFAULT_LOCK_CLIENTS}.`,
       helpValue: 'N',
     }),
     history: Flags.custom<string>({
-      description: 'Write the requests of all clients and their results to a new file, one JSON object per line.',
+      description: 'Write every client request and its result to a new file, one JSON object per line.',
       helpValue: 'FILE',
       parse: async (text) => parseHistoryPath(text),
     })(),
-    record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
-    machine: createMachineFlag(
-      'The file of the machine that the cluster runs. Default: the one that the cluster remembers.',
-    ),
+    record: recordingFileFlag({ description: 'Record the run in a new file, for raft top --replay.' }),
+    machine: createMachineFlag('Your state machine file. Default: the one that the cluster was started with.'),
     ...dirFlags,
   };
 
@@ -151,7 +149,7 @@ async function createMachineWorkload(
 
 function parseHistoryPath(text: string): string {
   if (text !== STDIO_PATH) return text;
-  throw createUsageError('The history needs a file, because the report goes to standard output.', [
+  throw createUsageError('--history needs a file, because the report goes to standard output.', [
     'raft chaos --history history.ndjson',
   ]);
 }

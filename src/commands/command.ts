@@ -20,10 +20,11 @@ export class SendCommand extends BaseCommand {
   static override summary = 'Send a command to the cluster and print the response.';
 
   static override description =
-    prose`The command is retried until it succeeds or the timeout expires, and is applied only once. With -, each line
-of standard input is a command. Commands are sent in batches and applied in order. If one cannot be applied, the run
-stops and reports its line. All lines of a file are checked before the first is sent. Exit codes: 2 if the state machine
-refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
+    prose`Retries until the command succeeds or the timeout expires, but never applies it twice. The exit code is 2 if
+the state machine rejected the command, 69 if it was not applied, and 75 if the outcome is unknown.
+
+With -, each line of standard input is a command. Commands are sent in batches and applied in order. If one cannot be
+applied, the run stops and reports its line number. If the input is a file, it is validated first.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'put greeting hello'",
@@ -34,12 +35,12 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
 
   static override args = {
     text: optionalArgument('The command, or - to read one per line from standard input.'),
-    input: optionalArgument('For a machine from defineMachine: the input of the command TEXT, as JSON.'),
+    input: optionalArgument('JSON input for the command, if the state machine uses defineMachine.'),
   };
 
   static override flags = {
     file: Flags.string({
-      description: 'Read the command from this file, or with - from all of standard input.',
+      description: 'Send the contents of this file as one command. Use - for standard input.',
       helpValue: 'FILE',
     }),
     ...writeFlags,

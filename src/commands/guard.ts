@@ -7,9 +7,9 @@ import { runWatchdog } from '../cli/lock/watchdog.ts';
 export class GuardCommand extends BaseCommand {
   static override hidden = true;
 
-  static override summary = 'Kill the command of a raft lock that was itself killed or paused.';
+  static override summary = 'Kill the command that raft lock runs if raft lock is killed or paused.';
 
-  static override description = 'Only raft lock starts it.';
+  static override description = 'For internal use by raft lock.';
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 

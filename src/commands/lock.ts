@@ -25,10 +25,11 @@ export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
 
   static override description =
-    prose`Waits for the lock, runs the command, and forwards signals and its exit code. The command gets RAFT_LOCK_NAME,
-RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that is higher for each later holder. If the lock is lost or this
-process is killed, the command and its child processes get SIGTERM, and SIGKILL before the lock can expire. The exit
-code is 3 if the lock is not free in time, and 75 if it is lost.`;
+    prose`Waits for the lock, runs the command, forwards signals to it, and exits with its exit code. The exit code is 3
+if the lock is not acquired in time, and 75 if it is lost.
+
+Sets RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that increases with each holder. If the lock is
+lost or raft lock is killed, the command and its children get SIGTERM, then SIGKILL before the lock can expire.`;
 
   static override usage = [
     'lock NAME [--try | --wait TIME] [--slots N | --at-most-every TIME] [--ttl TIME] -- COMMAND...',
@@ -47,11 +48,11 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   static override args = { name: optionalArgument('The name of the lock. With --list, a name prefix.') };
 
   static override flags = {
-    try: Flags.boolean({ description: 'Do not wait if others hold the lock.', exclusive: ['wait'] }),
+    try: Flags.boolean({ description: 'Fail immediately if the lock is held.', exclusive: ['wait'] }),
     wait: longDurationFlag({ description: 'Wait at most this long. Default: forever.' }),
     slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
     'at-most-every': leaseTtlFlag({
-      description: 'Skip the command and exit with 0 if it started less than this long ago, on any host.',
+      description: 'Skip the command and exit with 0 if any host started it within this period.',
       exclusive: ['slots', 'list'],
     }),
     ttl: leaseTtlFlag({
@@ -59,7 +60,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     }),
     owner: Flags.string({ description: 'The holder name that others see. Default: HOST:PID.', helpValue: 'NAME' }),
     list: Flags.boolean({
-      description: 'Show who holds which lock, and since when.',
+      description: 'List the locks that are held, by whom, and since when.',
       exclusive: ['try', 'wait', 'slots', 'ttl', 'owner'],
     }),
     ...requestFlags,
@@ -76,7 +77,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     });
     const { name } = args;
     if (argv.length > 1) throw createUsageError(MISSING_DASHES_MESSAGE);
-    if (flags.list && childArgv.length > 0) throw createUsageError('--list runs no command.');
+    if (flags.list && childArgv.length > 0) throw createUsageError('--list does not take a command.');
     if (flags.list) return await withClient(flags, (client) => this.#listLocks(client, name));
     if (!name || !childArgv[0])
       throw createUsageError(`Give the name of a lock and a command (${USAGE_SYNTAX}).`, [

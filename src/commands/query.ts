@@ -10,8 +10,8 @@ export class SendQuery extends BaseCommand {
   static override summary = 'Send a query to the cluster and print the response.';
 
   static override description =
-    prose`A query changes nothing, and sees every acknowledged command. For a machine from defineMachine, give the name
-of the query and its input; the result is printed as JSON. Other state machines receive the text unchanged. The exit
+    prose`A query is read-only, and sees every acknowledged command. For a state machine built with defineMachine, pass
+the query name and its input; the result is printed as JSON. Other state machines receive the text unchanged. The exit
 code is 2 if the query fails.`;
 
   static override examples = [
@@ -21,11 +21,11 @@ code is 2 if the query fails.`;
 
   static override args = {
     text: requiredArgument('The query, or its name.'),
-    input: optionalArgument('The input of the query, as JSON.'),
+    input: optionalArgument('JSON input for the query.'),
   };
 
   static override flags = {
-    stale: Flags.boolean({ description: 'Read from any node. The response may be outdated.' }),
+    stale: Flags.boolean({ description: 'Read from any node. The response may be stale.' }),
     ...requestFlags,
   };
 

@@ -21,6 +21,7 @@ import { quoteShellArg } from '../lib/text/quote.ts';
 import type { CommandCounts } from '../testing/check/command-sampler.ts';
 
 const SEEDS_MAX = 1_000_000;
+const DEFAULT_SEEDS = '1..20';
 const DEFAULT_NODES = 5;
 const DEFAULT_DURATION_MS = 60_000;
 
@@ -28,11 +29,13 @@ export class Simulate extends BaseCommand {
   static override summary = 'Search for bugs: run clusters through random faults in simulated time.';
 
   static override description =
-    prose`Runs the production code with simulated disks, networks and clocks. Each seed determines the size, timing and
-load of one cluster, and its faults, such as power loss, lost packets, flipped bits and membership changes. After the
-faults, a bare majority must serve, then all must recover, and the history of the clients must be linearizable. The same
-seed always gives the same run. The exit code is 4 if a safety property is violated, and 5 if the cluster does not
-recover. The output then shows the shortest list of faults that was found, and the command that reproduces it.`;
+    prose`Runs the production code on simulated disks, networks and clocks. A seed determines the size, timing and load
+of a cluster, and its faults, such as power loss, packet loss, bit flips and membership changes. The same seed always
+produces the same run.
+
+After the faults, the cluster must make progress with a bare majority, all nodes must recover, and the client history
+must be linearizable. The exit code is 4 if a safety property is violated, and 5 if the cluster does not recover. The
+output then shows a reduced list of faults, and a command that reproduces the failure.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -44,9 +47,8 @@ recover. The output then shows the shortest list of faults that was found, and t
 
   static override flags = {
     seeds: Flags.string({
-      description: 'A seed, or the first and the last one. Default: 1..20.',
+      description: `A seed, or a range of seeds. Default: ${DEFAULT_SEEDS}.`,
       helpValue: 'SEED[..SEED]',
-      default: '1..20',
     }),
     nodes: countFlag({
       description: `Maximum number of nodes. The seed determines how many are initial members. Default: ${DEFAULT_NODES}.`,
@@ -54,7 +56,7 @@ recover. The output then shows the shortest list of faults that was found, and t
     }),
     duration: secondsFlag({
       char: 'd',
-      description: `Simulated time with faults. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
+      description: `How long to inject faults, in simulated time. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
     }),
     jobs: countFlag({
       char: 'j',
@@ -62,12 +64,12 @@ recover. The output then shows the shortest list of faults that was found, and t
       max: 256,
     }),
     faults: Flags.string({
-      description: 'Apply only these faults of the seed, or none of them ("none").',
+      description: 'Inject only the faults with these numbers, or "none".',
       helpValue: 'N[,N]',
     }),
     machine: Flags.string({
       description:
-        'Check that your own state machine is deterministic: a file that exports a defined machine, or createMachine() and command(random).',
+        'Check that your state machine is deterministic. The file must export the result of defineMachine, or createMachine() and command(random).',
       helpValue: 'FILE',
     }),
     record: recordingFileFlag({
@@ -77,7 +79,7 @@ recover. The output then shows the shortest list of faults that was found, and t
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Simulate);
-    const [firstSeed, lastSeed] = parseRange(flags.seeds, { min: 0, max: SEEDS_MAX });
+    const [firstSeed, lastSeed] = parseRange(flags.seeds ?? DEFAULT_SEEDS, { min: 0, max: SEEDS_MAX });
     const { record: recordingFile } = flags;
     if (recordingFile !== undefined && firstSeed !== lastSeed)
       throw createUsageError('--record needs one seed.', [

@@ -14,16 +14,16 @@ import { fetchClusterOverview } from '../operate/monitor/watch-cluster.ts';
 import type { TargetCluster } from '../operate/target-cluster.ts';
 
 export class Status extends BaseCommand {
-  static override summary = 'Show the state of every node, and the problems of the cluster.';
+  static override summary = 'Show the state of every node, and diagnose cluster problems.';
 
   static override description =
-    prose`The command asks each node directly, so it works without a leader. The exit code is 69 if no leader has a majority.
-The lag of a node is the number of log entries that it is behind the leader. raft top shows more, and keeps it up to date.
+    prose`Queries each node directly, so it works without a leader. Lag is the number of log entries that a node is
+behind the leader. The exit code is 69 if no leader has a quorum. For a live view with more detail, use raft top.
 
-It also works with a running etcd: give the addresses of its members and the flags of etcdctl, or set its variables. It sends
-only requests that write nothing. On a terminal, it finds the etcd of this machine by itself if there is no other cluster.
+For etcd, use the same connection flags or environment variables as for etcdctl. All requests are read-only, except the
+login with --user. In a terminal, the command detects etcd on this host if it finds no other cluster.
 
-If all members are down, give their data directories, or copies of them: it says which one to continue from.`;
+If all members are down, pass their data directories, or copies of them, to see which one to recover from.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -34,7 +34,7 @@ If all members are down, give their data directories, or copies of them: it says
 
   static override strict = false;
 
-  static override args = { directories: optionalArgument('Data directories of members that are all down.') };
+  static override args = { directories: optionalArgument('Data directories to compare, if all members are down.') };
 
   static override flags = { ...serverFlags, ...etcdFlags };
 

@@ -106,7 +106,7 @@ describe('every suggested command', () => {
     expect(problemsOf('raft cluster status shows where the logs are.')).toEqual([
       expect.stringContaining('too many arguments'),
     ]);
-    expect(problemsOf('It waits for node2. raft config get says more.')).toEqual(['a command without the place']);
+    expect(problemsOf('Waiting for node2. raft config get says more.')).toEqual(['a command without the place']);
     expect(problemsOf('See which nodes answer: raft status')).toEqual([]);
     expect(problemsOf('raft log polish DIR   # makes it shine')).toEqual([expect.stringContaining('no such command')]);
   });

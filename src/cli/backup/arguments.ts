@@ -9,7 +9,7 @@ import { requiredArgument } from '../flags/arguments.ts';
 import { parseDurationMs } from '../flags/duration.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 
-export const backupArgument = { backup: requiredArgument('The directory of the backup.', parseDirectory) };
+export const backupArgument = { backup: requiredArgument('The backup directory.', parseDirectory) };
 
 const RETENTION_MS_MIN = 1_000;
 

@@ -33,7 +33,7 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'stopped':
       return `The backup ends with index ${event.index}.`;
     case 'gap':
-      return `Indexes ${event.from} to ${event.to} are missing: the backup could not be continued entry by entry.`;
+      return `Indexes ${event.from} to ${event.to} are missing: the backup could not fetch these entries.`;
     // `keeping` announces the retention period; `kept` means that a deletion was postponed.
     case 'keeping':
       return `Keeping ${formatDuration(event.keepMs, 'exact')} of history. Anything older will be deleted.`;
@@ -42,11 +42,11 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'kept':
       return `Keeping the history before index ${event.index} until it is old enough by both clocks: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
-      return `The last state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
+      return `The latest state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
     case 'snapshot-failed':
       return `Could not save a snapshot (will retry): ${escapeControlCharacters(event.reason)}`;
     case 'not-replayed':
-      return `The entries are saved, but not replayed as a test. ${escapeControlCharacters(event.reason)}`;
+      return `The entries are saved, but not verified by replay. ${escapeControlCharacters(event.reason)}`;
     case 'waiting':
       return `Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
     default:
@@ -75,7 +75,7 @@ export function renderBackupContents(contents: BackupContents): string {
 export function renderBackupVerifyResult(result: BackupVerifyResult): string {
   const { ok, problems, hashes: matchedHashCount } = result;
   if (!ok)
-    return [...problems.map(escapeControlCharacters), '', 'This is left:', renderBackupContents(result)].join('\n');
+    return [...problems.map(escapeControlCharacters), '', 'What remains:', renderBackupContents(result)].join('\n');
   const hashSummary =
     matchedHashCount === 0
       ? "The state was not compared with any node's."

@@ -146,7 +146,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   );
   return [
     ...strayed.map(
-      ({ name }) => `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
+      ({ name }) => `${name} is excluded: it lost the cluster's data, and may have accepted other writes since.`,
     ),
     `Start from ${best.name}: no other intact log has newer entries.`,
     ...longerDamagedLogs.map(
@@ -172,7 +172,7 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
       : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
     ...(plan.differences.conflicts > 0 && strayed.length > 0
       ? [
-          `To keep the writes of ${formatSurvivorNames(strayed)} instead, as for a cluster that was set up again on purpose:`,
+          `To keep the writes of ${formatSurvivorNames(strayed)} instead (if you recreated the cluster on purpose):`,
           `  raft recover plan ${strayed.map((each) => quoteShellArg(each.name)).join(' ')}`,
         ]
       : []),

@@ -22,11 +22,11 @@ export const snapshotArgument = {
 };
 
 export const pointInTimeFlags = {
-  at: createIndexOrTimeFlag('For a backup, use the state at this time or index. Default: the latest.'),
+  at: createIndexOrTimeFlag('With a backup: use the state at this time or index. Default: the latest.'),
   index: integerFlag({
     min: 1,
     max: INDEX_MAX,
-    description: 'For a backup, use the state after this index.',
+    description: 'With a backup: use the state at this index.',
     helpValue: 'INDEX',
     exclusive: ['at'],
   }),
@@ -82,7 +82,7 @@ function rejectFutureTime(timeMs: number): void {
   // Allow one extra second: `--at 14:05:07` is parsed as 14:05:07.999, so the current second may end in the future.
   if (timeMs < Date.now() + 1_000) return;
   throw createUsageError(`${formatZonedTime(timeMs)} is in the future.`, [
-    'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
+    'Name the day, as in --at "yesterday 23:59", or omit --at for the latest state.',
   ]);
 }
 

@@ -22,11 +22,11 @@ export const etcdFlags = {
     aliases: ['endpoints'],
     description: `${serverFlags.server.description} For etcd, the default is $ETCDCTL_ENDPOINTS.`,
   },
-  cacert: createPemFlag('Certificate authority of an etcd cluster. Default: $ETCDCTL_CACERT.'),
+  cacert: createPemFlag('CA certificate for etcd. Default: $ETCDCTL_CACERT.'),
   cert: createPemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),
-  key: createPemFlag('Key of this certificate. Default: $ETCDCTL_KEY.'),
+  key: createPemFlag('Client key for etcd. Default: $ETCDCTL_KEY.'),
   user: Flags.string({
-    description: 'Log in to etcd. This writes one entry to its log. The password can also be in $ETCDCTL_PASSWORD.',
+    description: 'Log in to etcd. This writes one entry to its log. The password defaults to $ETCDCTL_PASSWORD.',
     helpValue: 'NAME[:PASSWORD]',
   }),
 };

@@ -99,7 +99,7 @@ export class Recorder {
   #renderPage(): string {
     const decoder = new OverviewDecoder();
     const overviews = this.#encodedOverviews.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
-    if (overviews.length === 0) throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
+    if (overviews.length === 0) throw new RaftError('unreachable', 'No page was written: no node has answered yet.');
     return renderRecordingPage(buildPageData(this.#header, overviews));
   }
 }

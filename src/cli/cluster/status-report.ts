@@ -19,7 +19,7 @@ import { alignRight, type Column, renderTable } from '../io/table.ts';
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
   { title: 'role' },
-  { title: 'part' },
+  { title: 'membership' },
   ...alignRight('term', 'last', 'commit', 'applied', 'lag'),
   { title: 'address' },
 ];
@@ -73,7 +73,7 @@ function renderConfiguration({ configuration, nodes }: ClusterOverview): readonl
     return count === 0 ? [] : [pluralize(count, word)];
   });
   const waitsForText =
-    waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
+    waitsFor.length === 0 ? '' : ` Waiting for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waitsForText}`];
 }
 

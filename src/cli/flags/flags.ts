@@ -83,12 +83,12 @@ export function inferDefaultScheme({ argv }: Pick<Command, 'argv'>): Scheme {
 export const serverFlags = {
   ...dirFlags,
   server: Flags.custom<readonly string[]>({
-    description: 'Addresses of nodes, instead of --dir. Default: $RAFT_SERVER.',
+    description: 'Node addresses, instead of --dir. Default: $RAFT_SERVER.',
     helpValue: 'URL[,URL]',
     parse: async (text, command) =>
       parseNodeUrls(text, getTlsFilesFromEnv() === undefined ? inferDefaultScheme(command) : 'https'),
   })(),
-  tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or the one in the cluster directory.'),
+  tls: createTlsFlag('TLS client certificate. Default: $RAFT_TLS, or the one in the cluster directory.'),
 };
 
 /** The flags of a command that sends requests to a cluster. */

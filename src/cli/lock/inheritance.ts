@@ -23,7 +23,7 @@ export function rejectAlteredBytes(): void {
   const [argument, variable] = [findInvalid('cmdline'), findInvalid('environ')?.split('=')[0]];
   if (argument === undefined && variable === undefined) return;
   const subject = `${argument === undefined ? 'variable' : 'argument'} ${JSON.stringify(argument ?? variable)}`;
-  throw createUsageError(`The ${subject} is not UTF-8, so the command would get other bytes. Nothing was run.`, [
+  throw createUsageError(`The ${subject} is not UTF-8, so it cannot be passed on unchanged. Nothing was run.`, [
     'Remove it, or set it in a script that raft lock runs.',
   ]);
 }

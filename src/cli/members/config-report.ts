@@ -51,7 +51,7 @@ export function buildConfigReport(view: ClusterView, reporterStatus: NodeStatus)
 }
 
 const COLUMNS: readonly Column[] = [
-  ...['node', 'part', 'heard'].map((title): Column => ({ title })),
+  ...['node', 'membership', 'active'].map((title): Column => ({ title })),
   ...alignRight('match', 'lag'),
   { title: 'address' },
 ];
@@ -60,9 +60,9 @@ const COLUMNS: readonly Column[] = [
 export const PHASE_DESCRIPTIONS: Readonly<Record<ConfigurationStatus['phase'], string>> = {
   stable: 'It is committed, and no change is in progress.',
   adjusting: 'A change to learners or addresses is not committed yet.',
-  'catching-up': 'New voters copy the log before they vote.',
-  joint: 'Decisions need a majority of the old voters and one of the new voters.',
-  new: 'The new voters decide, but their configuration is not committed yet.',
+  'catching-up': 'New voters are catching up with the log.',
+  joint: 'Decisions need majorities of both the old and the new voters.',
+  new: 'The new configuration is in effect, but not committed yet.',
 };
 
 export function renderConfigReport(report: ConfigReport, view: ClusterView): string {
@@ -75,7 +75,7 @@ export function renderConfigReport(report: ConfigReport, view: ClusterView): str
     url ?? '-',
   ]);
   const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`];
-  if (waitsFor.length > 0) lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
+  if (waitsFor.length > 0) lines.push(`Waiting for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)
     lines.push(
       `${describeMissingLeader(view)}. ${getNodeNameOrId(view, reporterId)} reported this configuration; there may be a newer one.`,

@@ -28,10 +28,10 @@ export const membershipChangeFlags = {
   expect: integerFlag({
     min: 0,
     max: INDEX_MAX,
-    description: 'Change the members only if the current configuration has this index.',
+    description: 'Make the change only if the current configuration has this log index.',
     helpValue: 'INDEX',
   }),
-  force: Flags.boolean({ description: 'Allow the change even if the new voters have no live majority.' }),
+  force: Flags.boolean({ description: 'Make the change even if too few of the new voters are up for a quorum.' }),
   'dry-run': Flags.boolean({ description: 'Check whether the leader would accept the change.' }),
   timeout: secondsFlag({
     description: `Wait at most this many seconds. Default: ${MEMBERSHIP_CHANGE_TIMEOUT_MS / 1000}.`,
@@ -51,7 +51,7 @@ export abstract class MembershipCommand extends BaseCommand {
     const progressController = new AbortController();
     this.exitOnSignal(() => {
       liveArea.clear();
-      this.note('If the change has begun, it continues. To see its progress: raft config get');
+      this.note('If the change has started, it will continue. To see its progress: raft config get');
     });
     const showsProgress = process.stderr.isTTY && !this.jsonEnabled();
     const progressTask = showsProgress

@@ -2,12 +2,12 @@ import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
 
 /** One or more nodes. The command must turn off oclif's `strict` to accept several. */
 export const requiredNodesArgument = {
-  node: requiredArgument('The name, id or address of a node. You can give several.'),
+  node: requiredArgument('One or more nodes, by name, ID or address.'),
 };
 
 /** Any number of nodes; none means all. The command must turn off oclif's `strict` to accept several. */
 export const optionalNodesArgument = {
-  node: optionalArgument('The name, id or address of a node. You can give several. Default: all nodes.'),
+  node: optionalArgument('One or more nodes, by name, ID or address. Default: all nodes.'),
 };
 
 /** Splits each argument at commas, unless `isKnown` accepts all of it: a node's name may contain commas. */

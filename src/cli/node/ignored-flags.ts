@@ -34,9 +34,9 @@ export function describeIgnoredFlags(
 function suggestResize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
   const nodesToAdd = count - nodes.length;
   if (nodesToAdd > 0)
-    return `raft cluster add -n ${nodesToAdd}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(nodesToAdd, 'node')} once it runs`;
+    return `raft cluster add -n ${nodesToAdd}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(nodesToAdd, 'node')} once it is running`;
   const names = nodes.slice(count).map(({ name }) => name);
-  return `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # removes ${pluralize(names.length, 'node')} once it runs`;
+  return `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # removes ${pluralize(names.length, 'node')} once it is running`;
 }
 
 /** Returns the first of `DIR-2`, `DIR-3`, … that does not exist. */

@@ -21,7 +21,7 @@ export function checkTlsMismatch({ settings, url, hasStartedBefore, command }: N
   if (tls !== undefined || insecure === true || url === undefined || !isHttpsUrl(url)) return undefined;
   const problem = `The address of this node is ${url}, but it has no certificate`;
   if (hasStartedBefore)
-    return `${problem}, and serves without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
+    return `${problem}, and is serving without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
   throw createUsageError(`${problem}.`, [
     ...suggestCertificateCommands([{ id, url }]),
     `${command} --tls ${getNodeCertificatePath(id)}`,

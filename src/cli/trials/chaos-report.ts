@@ -39,16 +39,16 @@ export function renderChaosSummary(report: ChaosReport): string {
           `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
           locks.taken === 0
             ? 'Locks: not tested.'
-            : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
+            : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} rejected for a stale token.`,
         ]
       : [
           ...renderCommandCounts([commands]),
           ...(violation === null ? MACHINE_CHECK_LINES : []),
           'Queries were not sent. The commands of this test stay in the state.',
         ]),
-    `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
+    `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this event: ${longestGap.after}.`,
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
-    ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
+    ...(keptKeys === null ? [] : [`The test keys were kept: raft kv list ${keptKeys}`]),
     '',
     ...(longestGap.ms < LONG_WRITE_GAP_MS ? [] : [describeLongGap(longestGap.ms)]),
     describeVerdict(report),
@@ -56,7 +56,7 @@ export function renderChaosSummary(report: ChaosReport): string {
 }
 
 function describeLongGap(gapMs: number): string {
-  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than one fault explains. Check for a busy machine: raft status`;
+  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check for a busy machine: raft status`;
 }
 
 function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {

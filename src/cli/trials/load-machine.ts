@@ -73,11 +73,11 @@ function validateSnapshotMethods(machine: StateMachine): void {
   const snapshot = callWithErrorPrefix('snapshot() fails', machine.snapshot.bind(machine));
   const chunks = snapshot instanceof Uint8Array ? [snapshot] : Array.from(snapshot);
   if (snapshot instanceof Promise || !chunks.every((chunk) => chunk instanceof Uint8Array))
-    throw new Error('snapshot() must return bytes, and not text or a promise.');
+    throw new Error('snapshot() must return bytes, not text or a promise.');
   const restored: unknown = callWithErrorPrefix('restore() fails with the result of snapshot()', () =>
     machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
   );
-  if (restored instanceof Promise) throw new Error('restore() must not return a promise: nobody waits for it.');
+  if (restored instanceof Promise) throw new Error('restore() must not return a promise: it is not awaited.');
 }
 
 function callWithErrorPrefix<T>(errorPrefix: string, call: () => T): T {

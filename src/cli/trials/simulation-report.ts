@@ -10,7 +10,7 @@ import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsReques
 /** For each checked property, the common mistakes in a user's state machine that violate it. */
 const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   'State Machine Safety': [
-    '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.',
+    '  Look for clocks, random numbers, variables outside the machine, and snapshots that are incomplete or mutated later.',
     '  If equal states of a machine from createMachine() can have different snapshots, give it a hash().',
   ],
   responses: ['  Check that the machine does not change the bytes that apply has returned.'],
@@ -25,8 +25,8 @@ export function renderSeedFailure({ seed, violation, faults, transcript }: SeedR
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
     ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
-    `  ${formatSimulateCommand(seed, { ...scenario, faults })}   # repeats it, with ${pluralize(faults.length, 'fault')}`,
-    '  With --record FILE, raft top --replay FILE shows it.',
+    `  ${formatSimulateCommand(seed, { ...scenario, faults })}   # reproduces it, with ${pluralize(faults.length, 'fault')}`,
+    '  To watch it, add --record FILE, then run raft top --replay FILE.',
     '',
   ].join('\n');
 }
@@ -49,7 +49,7 @@ export function formatSimulationSummary(
   const stuckNote =
     stuck === 0
       ? ''
-      : ` For ${pluralize(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node could not show that it had lost nothing.`;
+      : ` For ${pluralize(stuck, 'seed')}, progress was not checked in full: a majority could not elect a leader, because a node could not rule out data loss.`;
   const skippedNote =
     skipped === 0
       ? ''

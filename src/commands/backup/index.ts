@@ -14,10 +14,10 @@ export class BackupCommand extends BaseCommand {
   static override summary = 'Back up a cluster continuously, for point-in-time recovery.';
 
   static override description =
-    prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and resumes where
-it stopped when you restart it. Finished files never change, so you can copy the directory while it grows. Restore it
-with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored; for your
-own state machine, only with --machine FILE.`;
+    prose`Saves a snapshot, then saves each committed entry within a second, until you press Ctrl-C. The backup survives
+cluster outages, and resumes where it left off if you restart it. Finished files never change, so you can copy the
+directory at any time. To restore it, use raft snapshot restore. Exit code 0 means that the latest state can be
+restored; with your own state machine, this is checked only if you pass --machine FILE.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',
@@ -33,7 +33,7 @@ own state machine, only with --machine FILE.`;
       parse: async (text) => parseRetentionMs(text),
     })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
-    machine: createMachineFlag('The file of your own state machine, to test that the last state can be restored.'),
+    machine: createMachineFlag('Your state machine file, used to check that the latest state can be restored.'),
     ...serverFlags,
   };
 

@@ -9,8 +9,8 @@ export class BackupList extends BaseCommand {
   static override summary = 'Show the time ranges that a backup can restore, and any gaps.';
 
   static override description =
-    prose`Times come from log entries, so the latest time does not advance without writes. To find damaged files, use
-raft backup verify. The exit code is 65 if no snapshot is intact.`;
+    prose`Times come from log entries, so the latest time advances only when something is written. To find damaged
+files, use raft backup verify. The exit code is 65 if no snapshot is intact.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 

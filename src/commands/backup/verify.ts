@@ -11,15 +11,15 @@ export class BackupVerify extends BaseCommand {
   static override summary = 'Verify a backup by replaying it.';
 
   static override description =
-    prose`Replays all entries, and compares the state with the hashes that the nodes reported, and with later snapshots.
-It needs no cluster. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are listed
-as missing, but do not count as damage.`;
+    prose`Replays all entries, and compares the result with later snapshots and with the state hashes that the nodes
+reported. Works offline. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are
+listed as missing, but do not count as damage.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 
   static override args = backupArgument;
 
-  static override flags = { machine: createMachineFlag('The file of your own state machine, to replay its entries.') };
+  static override flags = { machine: createMachineFlag('Your state machine file, used to replay the entries.') };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupVerify);

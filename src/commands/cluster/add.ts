@@ -25,11 +25,13 @@ another terminal, it shows their output and stops them with the others.`;
     '<%= config.bin %> <%= command.id %> reader --learner',
   ];
 
-  static override args = { name: optionalArgument('Name of the node. Default: nodeN with the next number.') };
+  static override args = {
+    name: optionalArgument('Name of the node. Default: nodeN, with N one above the highest in use.'),
+  };
 
   static override flags = {
     nodes: countFlag({ char: 'n', max: MEMBERS_MAX, description: 'Number of nodes. Default: 1.' }),
-    learner: Flags.boolean({ description: 'Add nodes that copy the log but do not vote.' }),
+    learner: Flags.boolean({ description: 'Add them as learners, which replicate the log but do not vote.' }),
     ...dirFlags,
   };
 
@@ -53,9 +55,8 @@ another terminal, it shows their output and stops them with the others.`;
       addedNodes.push(await joinNode(await requireCluster(cluster.dir), options));
     }
     const status = await readLocalClusterStatus(cluster, addedNodes);
-    // `part` is the title of the column that shows whether each new node is a voter or a learner.
     this.printResult(status, () =>
-      renderClusterTable(status, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'part'),
+      renderClusterTable(status, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'membership'),
     );
   }
 }

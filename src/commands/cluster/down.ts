@@ -20,7 +20,7 @@ export class ClusterDown extends BaseCommand {
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(status, () =>
-      this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'),
+      this.rewriteSuggestedCommands('All nodes have stopped. To start them again: raft cluster up'),
     );
   }
 }

@@ -10,8 +10,8 @@ export class ClusterPartition extends BaseCommand {
   static override summary = 'Isolate nodes of a local cluster from the others.';
 
   static override description =
-    prose`The named nodes still reach each other, and clients still reach all nodes. This replaces an earlier partition. It lasts
-until raft cluster heal, or until the cluster is started again with raft cluster up.`;
+    prose`The named nodes can still reach each other, and clients can still reach all nodes. The partition replaces any
+earlier one, and lasts until raft cluster heal or the next raft cluster up.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -27,7 +27,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const cluster = await requireCluster(flags.dir);
     const isolatedNodes = selectNodes(cluster, splitNodeNames(argv));
     if (isolatedNodes.length === cluster.nodes.length)
-      throw createUsageError('These are all nodes of the cluster. Name only those on one side of the partition.');
+      throw createUsageError('You named every node in the cluster. Name only those on one side of the partition.');
     const blockedLinks = selectBlockedLinks(
       cluster.nodes,
       (from, to) => isolatedNodes.includes(from) !== isolatedNodes.includes(to),

@@ -5,8 +5,8 @@ export class ClusterPause extends SignalCommand {
   static override summary = 'Pause nodes of a local cluster with SIGSTOP.';
 
   static override description =
-    prose`A paused node keeps its memory and its port but does not answer, like a machine that hangs. raft cluster
-resume resumes it.`;
+    prose`A paused node keeps its memory and its port but does not respond, like a hung host. To undo this, use raft
+cluster resume.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> node1 node2'];
 

@@ -23,8 +23,8 @@ export class ClusterRemove extends MembershipCommand {
   static override summary = 'Remove nodes from a running local cluster.';
 
   static override description =
-    prose`Removes the nodes from the cluster and stops them, including nodes that are down. Their data is kept unless
-you add --purge, but the cluster cannot use it again.`;
+    prose`Removes the nodes from the membership and stops them. This also works for nodes that are down. Their data
+stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node6',
@@ -35,8 +35,8 @@ you add --purge, but the cluster cannot use it again.`;
   static override args = requiredNodesArgument;
 
   static override flags = {
-    force: Flags.boolean({ description: 'Remove them even if the other voters have no live majority.' }),
-    purge: Flags.boolean({ description: 'Delete their data and output, too.' }),
+    force: Flags.boolean({ description: 'Remove them even if too few of the remaining voters are up for a quorum.' }),
+    purge: Flags.boolean({ description: 'Also delete their data and output.' }),
     ...dirFlags,
   };
 

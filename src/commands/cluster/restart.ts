@@ -16,11 +16,11 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const INTERRUPT_GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
-  static override summary = 'Restart a local cluster one node at a time, while it keeps serving.';
+  static override summary = 'Restart a local cluster one node at a time, without downtime.';
 
   static override description =
-    prose`Each node stops only if raft node may-stop allows it, and the next one waits until it has caught up. The
-leader restarts last. The nodes start with this version of raft, so this is also a rolling upgrade.`;
+    prose`Stops each node only when raft node may-stop allows it, and waits for it to catch up before moving on. The
+leader restarts last. The nodes come back on this version of raft, so this is also how to do a rolling upgrade.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2'];
 
@@ -28,9 +28,9 @@ leader restarts last. The nodes start with this version of raft, so this is also
   static override args = optionalNodesArgument;
   static override flags = {
     timeout: secondsFlag({
-      description: `How long to wait until a node may stop, and until it has caught up. Default: ${DEFAULT_TIMEOUT_MS / 1_000}.`,
+      description: `How long to wait for each node to be safe to stop, and to catch up. Default: ${DEFAULT_TIMEOUT_MS / 1_000}.`,
     }),
-    machine: createMachineFlag('A newer file of your own state machine, which the cluster remembers.'),
+    machine: createMachineFlag('Upgrade to this state machine file. Later starts use it too.'),
     ...dirFlags,
   };
 

@@ -11,8 +11,8 @@ export class ClusterStart extends BaseCommand {
   static override summary = 'Start nodes of a local cluster that are not running.';
 
   static override description =
-    prose`The nodes run in the background. The command returns once they answer, before they have a leader. It skips nodes that
-are already running, and nodes that were removed from the cluster.`;
+    prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips nodes
+that are already running or were removed from the cluster.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2 node3'];
 

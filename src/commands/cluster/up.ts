@@ -38,9 +38,9 @@ export class ClusterUp extends BaseCommand {
   static override summary = 'Start a local cluster, with one process for each node.';
 
   static override description =
-    prose`The first run bootstraps the cluster; later runs reuse its nodes and data. The command prints the output of
-the nodes until Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the
-command returns, and the nodes keep running.`;
+    prose`The first run bootstraps the cluster; later runs reuse its nodes and data. Prints the output of the nodes
+until you press Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the
+command returns and the nodes keep running.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> -n 5',
@@ -52,27 +52,27 @@ command returns, and the nodes keep running.`;
     nodes: countFlag({
       char: 'n',
       max: MEMBERS_MAX,
-      description: `Number of nodes of a new cluster. Default: ${CLUSTER_DEFAULTS.count}.`,
+      description: `Number of nodes in a new cluster. Default: ${CLUSTER_DEFAULTS.count}.`,
     }),
     ...dirFlags,
     'base-port': integerFlag({
       min: 0,
       max: 65_535,
-      description: `Port of the first node; the others follow. 0 chooses free ports. Default: ${CLUSTER_DEFAULTS.basePort}.`,
+      description: `First of the consecutive ports for the nodes, or 0 for any free ports. Default: ${CLUSTER_DEFAULTS.basePort}.`,
       helpValue: 'PORT',
     }),
     restore: Flags.string({
-      description: 'Start a new cluster with the state of this snapshot or backup, or with - from standard input.',
+      description: 'Start a new cluster from this snapshot or backup. Use - for standard input.',
       helpValue: 'FILE',
     }),
     at: { ...pointInTimeFlags.at, dependsOn: ['restore'] },
     index: { ...pointInTimeFlags.index, dependsOn: ['restore'] },
     tls: Flags.boolean({
-      description: 'Encrypt all connections of a new cluster, and accept only requests with a certificate.',
+      description: 'Create the cluster with TLS: encrypt all connections, and authenticate clients.',
     }),
     detach: Flags.boolean({ char: 'd', description: 'Run the nodes in the background.' }),
     machine: createMachineFlag(
-      `State machine: a built-in one, or the file of your own, which the cluster remembers. Default: ${CLUSTER_DEFAULTS.machine}.`,
+      `A built-in state machine, or your state machine file. Later starts use it too. Default: ${CLUSTER_DEFAULTS.machine}.`,
     ),
   };
 
@@ -152,7 +152,7 @@ command returns, and the nodes keep running.`;
       [
         renderClusterTable(status, roles),
         ...(hasExistingData
-          ? [`The nodes continue with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
+          ? [`The nodes started with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
         formatNextSteps(cluster, launchMode),
       ].join('\n'),
@@ -174,7 +174,7 @@ command returns, and the nodes keep running.`;
         suggestions: ['raft cluster logs   # shows their last output'],
       });
     }
-    this.print(this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'));
+    this.print(this.rewriteSuggestedCommands('All nodes have stopped. To start them again: raft cluster up'));
   }
 
   /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
@@ -216,7 +216,7 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
     ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
   ];
   return [
-    isDetached ? 'The nodes run in the background. Next:' : 'Next, in another terminal:',
+    isDetached ? 'The nodes are running in the background. Next:' : 'Next, in another terminal:',
     ...commands.map((command) => `  ${prefixWithNpxIfNeeded(command)}`),
     ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
   ].join('\n');

@@ -11,9 +11,9 @@ export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';
 
   static override description =
-    prose`The nodes must already be running: start them with raft node run --join URL --standby. A node copies the log
-first, and votes once it has caught up. If it cannot catch up, the membership does not change. For an existing member,
-this changes the address. On a local cluster, raft cluster add also creates and starts the nodes.`;
+    prose`Start the nodes first, with raft node run --join URL --standby. A new node becomes a voter once it has caught
+up with the log. If it cannot catch up, the membership does not change. Adding an existing member updates its address.
+For a local cluster, raft cluster add creates, starts and adds nodes in one step.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> http://127.0.0.1:7605',
@@ -24,11 +24,11 @@ this changes the address. On a local cluster, raft cluster add also creates and 
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('The URL of a node, or NODE=URL with its name or ID. You can give several.'),
+    member: requiredArgument('One or more nodes, each as URL, NAME=URL or ID=URL.'),
   };
 
   static override flags = {
-    learner: Flags.boolean({ description: 'Add nodes that copy the log but do not vote.' }),
+    learner: Flags.boolean({ description: 'Add them as learners, which replicate the log but do not vote.' }),
     ...membershipChangeFlags,
   };
 
@@ -39,7 +39,7 @@ this changes the address. On a local cluster, raft cluster add also creates and 
       for (const memberArgument of splitMemberArguments(clusterView, argv)) {
         const member = await resolveMemberAddress(clusterView, memberArgument);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
-          throw createUsageError(`${getNodeNameOrId(clusterView, member.id)} is a voter already.`, [
+          throw createUsageError(`${getNodeNameOrId(clusterView, member.id)} is already a voter.`, [
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
           ]);
         }

@@ -9,12 +9,13 @@ import { getExitCode, RaftError } from '../../lib/errors.ts';
 const LEADER_WAIT_MS = 1_000;
 
 export class ConfigGet extends BaseCommand {
-  static override summary = 'Show the members of a cluster, and the progress of a change.';
+  static override summary = 'Show the members of a cluster, and any membership change in progress.';
 
   static override description =
-    prose`part: voter, learner (copies the log but does not vote), or joining or leaving during a change. heard: whether the leader
-heard from the member within the last election timeout. match: the last log entry that the member is known to have. Without
-a leader, the command shows the newest configuration that a node knows, and the exit code is 69.`;
+    prose`A member is a voter or a learner (which replicates the log but does not vote), or is joining or leaving. It is
+active if the leader heard from it within the last election timeout. The match column shows the last log index that it
+is known to have. If there is no leader, the command shows the newest configuration that any node reports, and the exit
+code is 69.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -28,7 +29,7 @@ a leader, the command shows the newest configuration that a node knows, and the 
     const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {
-      const message = `The members are not known: ${clusterView.responseSummary}.`;
+      const message = `Could not get the member list: ${clusterView.responseSummary}.`;
       const suggestions = ['raft status   # shows which nodes are down'];
       throw clusterView.rejectionError ?? new RaftError('unreachable', message, { suggestions });
     }

@@ -5,9 +5,9 @@ import { requiredNodesArgument } from '../../cli/node/arguments.ts';
 import { getStableMembership, planPromotion } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigPromote extends MembershipCommand {
-  static override summary = 'Turn learners into voters.';
+  static override summary = 'Promote learners to voters.';
 
-  static override description = prose`A learner votes once it has caught up.`;
+  static override description = prose`The promotion takes effect once the learner has caught up with the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node6',

@@ -6,12 +6,12 @@ import { MembershipCommand, membershipChangeFlags } from '../../cli/members/memb
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
 export class ConfigSet extends MembershipCommand {
-  static override summary = 'Replace all members of a cluster at once.';
+  static override summary = 'Set the full member list of a cluster in one change.';
 
   static override description =
-    prose`Name every member of the new configuration. Nodes that you do not name are removed, and exit. New voters copy
-the log before they vote. The cluster keeps serving during the change. If the change fails, the voters stay as they
-were.`;
+    prose`List every member of the new configuration. Members that you leave out are removed, and exit. New voters catch
+up with the log before they vote. The cluster stays available during the change. If the change fails, the voters stay as
+they were.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 http://127.0.0.1:7605',
@@ -23,12 +23,12 @@ were.`;
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('A voter: the name or ID of a known node, its URL, or NODE=URL. You can give several.'),
+    member: requiredArgument('One or more voters, each as the name or ID of a known node, a URL, or NODE=URL.'),
   };
 
   static override flags = {
     learner: Flags.string({
-      description: 'A member that copies the log but does not vote. You can repeat this flag.',
+      description: 'A member that replicates the log but does not vote. Can be repeated.',
       helpValue: 'MEMBER',
       multiple: true,
       multipleNonGreedy: true,

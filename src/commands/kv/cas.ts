@@ -10,10 +10,10 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
 
 export class KvCas extends BaseCommand {
-  static override summary = 'Set a key if it has the expected value (compare and set).';
+  static override summary = 'Set a key if it has the expected value (compare-and-swap).';
 
   static override description =
-    prose`The exit code is 3 if the key has a different value, and nothing changes. With --absent, the arguments are KEY
+    prose`If the key has a different value, nothing changes and the exit code is 3. With --absent, the arguments are KEY
 VALUE, and the key must not exist.`;
 
   static override examples = [

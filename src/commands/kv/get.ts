@@ -22,7 +22,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
   static override args = { key: keyArgument };
 
   static override flags = {
-    stale: Flags.boolean({ description: 'Read from any node. The value may be outdated.' }),
+    stale: Flags.boolean({ description: 'Read from any node. The value may be stale.' }),
     ...requestFlags,
   };
 

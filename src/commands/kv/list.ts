@@ -8,11 +8,11 @@ import { listKvItems } from '../../client/kv-list.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
 export class KvList extends BaseCommand {
-  static override summary = 'List keys and their values in order.';
+  static override summary = 'List keys and their values, sorted by key.';
 
   static override description =
-    prose`Prints one key per line, with a tab before its value. A long list is not a snapshot: it can include writes
-that happen while it is read.`;
+    prose`Prints one key per line, followed by a tab and its value. A long list is read in pages, so it can include
+writes made while the command runs.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -23,9 +23,9 @@ that happen while it is read.`;
   static override args = { prefix: optionalArgument('List only keys with this prefix.') };
 
   static override flags = {
-    prefix: Flags.string({ description: 'The same as the argument PREFIX.', helpValue: 'PREFIX' }),
+    prefix: Flags.string({ description: 'Same as the PREFIX argument.', helpValue: 'PREFIX' }),
     limit: countFlag({ description: 'List at most this many keys.' }),
-    stale: Flags.boolean({ description: 'Read from any node. The values may be outdated.' }),
+    stale: Flags.boolean({ description: 'Read from any node. The values may be stale.' }),
     ...requestFlags,
   };
 

@@ -13,9 +13,8 @@ export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys atomically, if all conditions hold.';
 
   static override description =
-    prose`All changes take effect in one log entry, or none does. The exit code is 3 if a condition does not hold. Each
-flag for a condition or a change can be repeated. For keys that contain "=", give the transaction as JSON. Standard
-input is read only if FILE is -.`;
+    prose`Applies all changes in one log entry, or none of them. The exit code is 3 if a condition does not hold.
+Condition and change flags can be repeated. If a key contains "=", pass the transaction as JSON.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> --if ann=10 --if bob=0 --put ann=7 --put bob=3',
@@ -25,7 +24,7 @@ input is read only if FILE is -.`;
 
   static override args = {
     file: optionalArgument(
-      'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
+      'A file with {"conditions":[…],"changes":[…]}, or - for standard input. Flags add to its contents.',
     ),
   };
 

@@ -15,9 +15,9 @@ export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';
 
   static override description =
-    prose`Prints each change once and in log order, even if nodes fail: its index, put or delete, the key and the value.
-The changes of a transaction have the same index. The exit code is 3 if the nodes no longer keep the changes since
---from. Ctrl-C stops the command.`;
+    prose`Prints each change exactly once and in log order, even if nodes fail. A line shows the log index, put or
+delete, the key and the value. Changes from one transaction share an index. Runs until you press Ctrl-C. The exit code
+is 3 if the history no longer goes back to --from.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -32,7 +32,7 @@ The changes of a transaction have the same index. The exit code is 3 if the node
     from: integerFlag({
       min: 1,
       max: INDEX_MAX,
-      description: 'Start with changes at this log index. Default: the next change.',
+      description: 'Start at this log index. Default: the next change.',
       helpValue: 'INDEX',
     }),
     count: countFlag({ description: 'Exit after this many changes, but not in the middle of a transaction.' }),

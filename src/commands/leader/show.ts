@@ -16,7 +16,7 @@ export class LeaderShow extends BaseCommand {
     const { flags } = await this.parse(LeaderShow);
     const { id, name, url, term } = await withClient(flags, (client) => client.leader());
     this.printResult({ id, name, url, term }, () =>
-      escapeMultilineIfTty(`${name || id} leads in term ${term} at ${url}`),
+      escapeMultilineIfTty(`${name || id} is the leader in term ${term} at ${url}`),
     );
   }
 }

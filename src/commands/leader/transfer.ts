@@ -9,13 +9,13 @@ export class LeaderTransfer extends BaseCommand {
   static override summary = 'Transfer leadership to another voter.';
 
   static override description =
-    prose`Requests wait during the transfer; none are lost. If the other node does not take over within an election
-timeout, the current leader stays and the exit code is 69.`;
+    prose`Requests wait during the transfer; none are lost. If the target does not take over within an election timeout,
+the leader does not change and the exit code is 69.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
   static override args = {
-    node: optionalArgument('Name, ID or address of the next leader. Default: the voter with the most complete log.'),
+    node: optionalArgument('Name, ID or address of the new leader. Default: the most up-to-date voter.'),
   };
 
   static override flags = requestFlags;
@@ -24,7 +24,7 @@ timeout, the current leader stays and the exit code is 69.`;
     const { args, flags } = await this.parse(LeaderTransfer);
     const { id, name, url, term } = await transferLeadership(await findCluster(flags), args.node, flags.timeout);
     this.printResult({ id, name, url, term }, () =>
-      escapeMultilineIfTty(`${name || id} leads in term ${term} at ${url}`),
+      escapeMultilineIfTty(`${name || id} is the leader in term ${term} at ${url}`),
     );
   }
 }

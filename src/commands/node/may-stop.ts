@@ -8,12 +8,12 @@ import { formatDuration } from '../../lib/text/format.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/stop-permit.ts';
 
 export class NodeMayStop extends BaseCommand {
-  static override summary = 'Check whether the cluster keeps its quorum without a node.';
+  static override summary = 'Check whether a node can be stopped without losing quorum.';
 
   static override description =
-    prose`The exit code is 0 if the other voters that are up, caught up and not reserved are a majority, and otherwise
-3. With --reserve, later checks count this node as down, so that two operators cannot both stop the last spare node. A
-reservation lasts until the node has restarted and caught up, or until it expires.`;
+    prose`The exit code is 0 if a majority of the voters would still be up, caught up and not reserved, and 3 if not.
+With --reserve, later checks count this node as down, so that two operators cannot each stop a node when only one can be
+spared. A reservation lasts until the node has restarted and caught up, or until it expires.`;
 
   static override usage = [
     'node may-stop NODE [--reserve TIME [--share]] [--wait TIME]',
@@ -28,13 +28,13 @@ reservation lasts until the node has restarted and caught up, or until it expire
   static override args = { node: requiredArgument('The name, ID or address of the node.') };
 
   static override flags = {
-    reserve: leaseTtlFlag({ description: 'Reserve the stop for this long.' }),
+    reserve: leaseTtlFlag({ description: 'Reserve the right to stop this node, for this long.' }),
     share: Flags.boolean({
-      description: 'With --reserve: go ahead even if this node is already reserved.',
+      description: 'With --reserve: succeed even if this node is already reserved.',
       dependsOn: ['reserve'],
     }),
-    wait: longDurationFlag({ description: 'Wait this long until the node may stop.' }),
-    release: Flags.boolean({ description: 'Release the reservation of the node.', exclusive: ['reserve', 'wait'] }),
+    wait: longDurationFlag({ description: 'Wait up to this long for the node to be safe to stop.' }),
+    release: Flags.boolean({ description: "Release this node's reservation.", exclusive: ['reserve', 'wait'] }),
     ...serverFlags,
   };
 
@@ -57,7 +57,7 @@ reservation lasts until the node has restarted and caught up, or until it expire
     const reservationNote =
       flags.reserve === undefined ? '' : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
     this.printResult(permit, () =>
-      escapeLineIfTty(`${permit.name} may stop: the others are a majority.${reservationNote}`),
+      escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`),
     );
   }
 }

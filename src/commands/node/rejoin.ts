@@ -31,25 +31,25 @@ import { readLiveLock } from '../../raft/storage/lock.ts';
 import { NodeRun } from './run.ts';
 
 export class NodeRejoin extends MembershipCommand {
-  static override summary = 'Rebuild a node that has lost data: remove it, and add it as a new member.';
+  static override summary = 'Rebuild a node that has lost data, by removing it and adding it back.';
 
   static override description =
-    prose`For a node whose data is damaged, gone, or restored from an older copy. Removes the node from the cluster,
-moves its files into a subdirectory, and adds it again: it copies the log from the other nodes, and then it votes. Give
-the name of a node of the local cluster, or --data-dir on the machine of the node. With --data-dir, the node then runs
-in the foreground, unless it belongs to a local cluster.`;
+    prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into a
+subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run the
+command on the node's host with --data-dir. In that case the node then runs in the foreground, unless it belongs to a
+local cluster.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',
     '<%= config.bin %> <%= command.id %> --data-dir /var/lib/raft --server http://10.0.0.2:7600',
   ];
 
-  static override args = { node: optionalArgument('Name of a node of the local cluster.') };
+  static override args = { node: optionalArgument('Name of a node in the local cluster.') };
 
   static override flags = {
-    'data-dir': directoryFlag({ description: "Directory of the node's data." }),
+    'data-dir': directoryFlag({ description: "The node's data directory." }),
     machine: createMachineFlag(
-      'With --data-dir: the file of your own state machine. Without it, start the node yourself afterwards.',
+      'With --data-dir: your state machine file. If you omit it, start the node yourself afterwards.',
     ),
     ...serverFlags,
   };
@@ -128,7 +128,7 @@ in the foreground, unless it belongs to a local cluster.`;
     });
     this.note(`The old data is in ${oldDataDir}.`);
     if (flags.machine === undefined && !isBuiltInName(startupSettings.machine)) {
-      const message = 'Now start the node as before. It joins again, and copies the data from the others.';
+      const message = 'Now start the node as before. It will rejoin and copy the data from the other nodes.';
       return this.printResult({ oldDataDir }, () => message);
     }
     const machineFlags = flags.machine === undefined ? [] : ['--machine', flags.machine];
@@ -142,11 +142,11 @@ in the foreground, unless it belongs to a local cluster.`;
 async function createNoSettingsError(dataDir: string, flags: ServerFlags): Promise<RaftError> {
   const identity = await readNodeIdentity(dataDir);
   if (identity === undefined)
-    return createUsageError(`${dataDir} has no data of a node that has run.`, [
+    return createUsageError(`${dataDir} has no data from a previous run of a node.`, [
       'raft config remove ID   # on another node',
       suggestJoinCommand(flags.server?.[0], dataDir),
     ]);
-  return createUsageError(`${dataDir} has no saved settings, as with a server from createServer.`, [
+  return createUsageError(`${dataDir} has no saved settings. It may belong to a server from createServer.`, [
     `raft config remove ${identity.id}   # on another node`,
     'Then start it with an empty data directory: startNode({ machine, dataDir, listen, join })',
     `Or, for the key-value store: ${suggestJoinCommand(flags.server?.[0])}`,

@@ -50,15 +50,15 @@ export class NodeRun extends BaseCommand {
   static override summary = 'Run one node in the foreground.';
 
   static override description =
-    prose`The data directory is created if it does not exist. It stores the flags, so a restart needs only --data-dir.
-SIGTERM, SIGINT and SIGHUP stop the node cleanly. Exit codes: 65 if the data is damaged, 73 if the directory or the port
-is in use, 78 if the configuration is inconsistent. Each flag has an environment variable, such as RAFT_NODE_DATA_DIR
-for --data-dir. A flag overrides its variable.`;
+    prose`Creates the data directory if needed, and saves the settings there, so a restart needs only --data-dir (and
+--machine, for your own state machine). SIGTERM, SIGINT and SIGHUP stop the node cleanly. The exit code is 65 if the
+data is damaged, 73 if the directory or the port is in use, and 78 if the configuration is inconsistent. You can also
+set each flag in the environment, such as RAFT_NODE_DATA_DIR for --data-dir. Flags take precedence.`;
 
   static override examples = [
     { description: 'Restart a node:', command: '<%= config.bin %> <%= command.id %> --data-dir ./node1' },
     {
-      description: 'Start a cluster of one node:',
+      description: 'Start a single-node cluster:',
       command: '<%= config.bin %> <%= command.id %> --id 1 --data-dir ./node1 --listen 127.0.0.1:7600',
     },
     {
@@ -67,7 +67,7 @@ for --data-dir. A flag overrides its variable.`;
         '<%= config.bin %> <%= command.id %> --id 6 --data-dir ./node6 --listen 127.0.0.1:7605 --join http://127.0.0.1:7600',
     },
     {
-      description: 'Start the first node of a cluster of three:',
+      description: 'Start the first node of a three-node cluster:',
       command:
         '<%= config.bin %> <%= command.id %> --id 1 --data-dir ./node1 ' +
         '--peers 1=http://127.0.0.1:7600,2=http://127.0.0.1:7601,3=http://127.0.0.1:7602',
@@ -88,57 +88,57 @@ for --data-dir. A flag overrides its variable.`;
     })(),
     'identity-from-hostname': Flags.boolean({
       description:
-        'Take the name and ID from the host name: raft-0 is node 1. Replaces {hostname} and {id} in --advertise and --tls.',
+        'Derive the name and ID from the host name (raft-0 is node 1), and expand {hostname} and {id} in --advertise and --tls.',
       exclusive: ['id'],
     }),
-    'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
+    'data-dir': directoryFlag({ description: "The node's data directory.", required: true }),
     listen: Flags.custom<HostPort>({
       description: 'Address to listen on. Default: the one in --peers, if it is a loopback address.',
       helpValue: 'HOST:PORT',
       parse: async (text) => parseHostPort(text),
     })(),
     advertise: Flags.custom<string>({
-      description: 'Address for the other nodes. Default: the one in --peers or --listen.',
+      description: 'Address to advertise to the other nodes. Default: the one in --peers or --listen.',
       helpValue: 'URL',
       parse: async (text, command) => parseMemberUrl(text, inferDefaultScheme(command)),
     })(),
     peers: peersFlag({ description: 'All members of a new cluster, including this node. Default: this node alone.' }),
     moved: peersFlag({
-      description: 'New addresses of members that have moved. Make sure that nothing runs at the old ones.',
+      description: 'New addresses of members that have moved. Make sure that nothing is running at the old ones.',
       exclusive: ['peers', 'join'],
     }),
     join: Flags.custom<readonly string[]>({
-      description: 'Join the cluster with these members. The node votes once it has copied the log.',
+      description: 'Join an existing cluster through these members. The node votes once it has caught up.',
       helpValue: 'URL[,URL]',
       parse: async (text, command) => parseNodeUrls(text, inferDefaultScheme(command), parseMemberUrl),
     })(),
     'auto-join': Flags.boolean({
       description:
-        'Bootstrap if all of --peers answer and no node there or behind --join has data. Otherwise join or rejoin through a leader.',
+        'Bootstrap a cluster if all --peers respond and no node in --peers or --join has data. Otherwise, join or rejoin the existing one.',
       dependsOn: ['peers'],
       exclusive: ['learner', 'standby', 'established', 'cluster-id'],
     }),
     learner: Flags.boolean({
-      description: 'With --join: copy the log, but do not vote.',
+      description: 'With --join: replicate the log, but do not vote.',
       dependsOn: ['join'],
       exclusive: ['standby'],
     }),
     standby: Flags.boolean({
-      description: 'With --join: wait until raft config add or set makes the node a member.',
+      description: 'With --join: wait to be added by raft config add or raft config set.',
       dependsOn: ['join'],
     }),
-    tls: createTlsFlag('Certificate of the node. All connections are encrypted, and clients need a certificate too.'),
+    tls: createTlsFlag('Node certificate. Encrypts all connections; clients need a certificate or token.'),
     'accept-plain': Flags.boolean({
-      description: 'With --tls: also serve connections without TLS, while a cluster migrates to TLS.',
+      description: 'With --tls: also accept plaintext connections, while migrating a cluster to TLS.',
       dependsOn: ['tls'],
     }),
     insecure: Flags.boolean({
       description:
-        'Let other machines connect without TLS. They can read and change everything. Also for a node behind a proxy that terminates TLS.',
+        'Let other hosts connect without TLS, with full read and write access. Also needed behind a proxy that terminates TLS.',
       exclusive: ['tls'],
     }),
     machine: createMachineFlag(
-      'State machine: kv, the key-value store (default); echo, for tests; or the file of your own, which every start needs.',
+      'State machine: kv, the key-value store (default); echo, for tests; or your own file, required at every start.',
     ),
     'cluster-id': Flags.custom<string>({
       description: 'ID of a new cluster. Default: derived from the members.',
@@ -158,13 +158,14 @@ for --data-dir. A flag overrides its variable.`;
       helpValue: 'MS',
     }),
     'keep-damaged': Flags.boolean({
-      description: 'If the data is damaged, exit with code 65. By default, the node copies it again from the others.',
+      description: 'Exit with code 65 if the data is damaged, instead of rebuilding it from the other nodes.',
     }),
     'no-quick-http': Flags.boolean({
       description: 'Serve every request with node:http. By default, a faster path serves simple requests.',
     }),
     established: Flags.boolean({
-      description: 'Refuse an empty data directory, because the node has run before and would have lost its data.',
+      description:
+        'Refuse to start with an empty data directory. For a node that has run before, that means data loss.',
     }),
     // Set by `raft cluster up` in the foreground, which is then the node's supervisor.
     supervised: Flags.boolean({ hidden: true, description: 'Ignore SIGINT, and stop when standard input closes.' }),

@@ -24,9 +24,10 @@ export class RecoverApply extends BaseCommand {
   static override summary = 'Bootstrap a new cluster from the best surviving node.';
 
   static override description =
-    prose`Only for a cluster that has permanently lost a majority. To see what would be lost, use raft recover plan. The
-best node becomes the only member of a new cluster, with everything in its log. On a local cluster, the others join it
-again without their data. All old data is kept in subdirectories. Nodes of the old cluster are rejected if they return.`;
+    prose`Use this only if the cluster has permanently lost its quorum, and run raft recover plan first to see what
+would be lost. The node with the best log becomes the only member of a new cluster, and keeps its entire log. In a local
+cluster, the other nodes then rejoin and copy its data. All old data is kept in subdirectories. Nodes of the old cluster
+are rejected if they come back.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -35,13 +36,13 @@ again without their data. All old data is kept in subdirectories. Nodes of the o
 
   static override strict = false;
 
-  static override args = { nodes: optionalArgument('As for raft recover plan.') };
+  static override args = { nodes: optionalArgument('Data directories or local node names, as for raft recover plan.') };
 
   static override flags = {
     force: Flags.boolean({
       description: 'Continue even if the surviving nodes are a majority, or committed entries would be lost.',
     }),
-    machine: createMachineFlag('The file of your own state machine, for the commands that are printed.'),
+    machine: createMachineFlag('Your state machine file, to include in the suggested commands.'),
     ...dirFlags,
   };
 
@@ -159,7 +160,7 @@ function suggestNextSteps(
     : suggestStartCommand({ id, url, dataDir });
   return [
     `Start it as before: ${startCommand}${machineArgument}`,
-    `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
+    `Then, on the machine of each other node: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
     `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
   ];
 }

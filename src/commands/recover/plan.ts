@@ -10,11 +10,11 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 
 export class RecoverPlan extends BaseCommand {
-  static override summary = 'Show what survived the loss of a quorum, and which node to recover from.';
+  static override summary = 'Show what data survived a loss of quorum, and which node to recover from.';
 
   static override description =
-    prose`Compares the data directories of the surviving nodes, or copies of them from other machines. Shows which one
-has the newest entry, up to which entry nothing can be missing, and how the logs differ. Changes nothing.`;
+    prose`Compares the data directories of the surviving nodes, or copies of them. Shows which log is the most up to
+date, which writes are certain to be preserved, and how the logs differ. Changes nothing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -24,13 +24,11 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
   static override strict = false;
 
   static override args = {
-    nodes: optionalArgument(
-      'Data directories, or nodes of the local cluster. Default: all of its nodes that have data.',
-    ),
+    nodes: optionalArgument('Data directories or local node names. Default: all local nodes that have data.'),
   };
 
   static override flags = {
-    machine: createMachineFlag('The file of your own state machine, for the commands that are printed.'),
+    machine: createMachineFlag('Your state machine file, to include in the suggested commands.'),
     ...dirFlags,
   };
 

@@ -9,10 +9,10 @@ import { describeMachine } from '../../raft/machine/machine-name.ts';
 const PREFIX_COLUMNS: readonly Column[] = [{ title: 'prefix' }, ...alignRight('keys', 'size')];
 
 export class SnapshotInspect extends BaseCommand {
-  static override summary = 'Check a snapshot and show its content.';
+  static override summary = 'Verify a snapshot and summarize its contents.';
 
   static override description =
-    'Prints the index, the time, the members, the machine and the size of each key prefix. The exit code is 65 if the file is damaged.';
+    'Prints its index, time, members and state machine, and the size of each key prefix. The exit code is 65 if the file is damaged.';
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
@@ -31,7 +31,7 @@ function formatSnapshotStats(
   file: string,
   { clusterId, index, term, time, members, bytes, machine, keys: keyCount, prefixes }: SnapshotStats,
 ): string {
-  const owner = machine === null ? 'another machine' : describeMachine(machine);
+  const owner = machine === null ? 'another state machine' : describeMachine(machine);
   // `keyCount` is null if the snapshot is not from the key-value state machine.
   const stateDescription = keyCount === null ? `the state of ${owner}` : pluralize(keyCount, 'key');
   const prefixRows = prefixes.map(({ name, entries: prefixKeyCount, bytes: prefixBytes }) => [

@@ -37,13 +37,13 @@ export class SnapshotRestore extends BaseCommand {
   static override summary = 'Restore a snapshot or backup as a new cluster, or roll back keys in a running one.';
 
   static override description =
-    prose`With --peers and --output, it creates one data directory for each member. Copy each to its machine, and start
-the nodes. The new cluster has a new ID, so it rejects nodes of the old one, even if they still run. For a cluster on
-this machine, use <%= config.bin %> cluster up --restore.
+    prose`With --peers and --output, creates a data directory for each member of a new cluster. Copy each one to its
+host, and start the nodes. The new cluster has a new ID, so it rejects any old nodes that are still running. For a local
+cluster, use raft cluster up --restore.
 
-With --prefix and --to, it shows how these keys differ, and rolls them back, which also deletes newer keys. This is one
-transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone. With
-an empty prefix or a backup of another cluster, a warning shows how many keys are deleted.`;
+With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
+that were created later, but skips keys with a lease. The exit code is 3 if an affected key changes during the restore.
+If the prefix is empty or the backup is from another cluster, a warning shows how many keys will be deleted.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> backup.snapshot --output ./restored ' +
@@ -66,13 +66,13 @@ an empty prefix or a backup of another cluster, a warning shows how many keys ar
       exclusive: ['to'],
     }),
     ...pointInTimeFlags,
-    machine: createMachineFlag('The file of your own state machine. Needed to restore a state between two snapshots.'),
+    machine: createMachineFlag('Your state machine file. Needed to restore to a point between two snapshots.'),
     prefix: Flags.string({ description: 'Restore the keys with this prefix.', helpValue: 'PREFIX', dependsOn: ['to'] }),
     to: Flags.string({
-      description: 'The running cluster: its directory, or addresses of nodes.',
+      description: 'The running cluster: its directory, or node addresses.',
       helpValue: 'CLUSTER',
     }),
-    'dry-run': Flags.boolean({ description: 'Only show the difference.', dependsOn: ['to'] }),
+    'dry-run': Flags.boolean({ description: 'Show the differences without changing anything.', dependsOn: ['to'] }),
     tls: serverFlags.tls,
     ...timeoutFlags,
   };
@@ -114,7 +114,7 @@ an empty prefix or a backup of another cluster, a warning shows how many keys ar
     const { changes, leasedKeys, hasMatchingKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
-    if (leasedKeys.length > 0) this.print(`Left alone: ${pluralize(leasedKeys.length, 'key')} with a lease.`);
+    if (leasedKeys.length > 0) this.print(`Skipped ${pluralize(leasedKeys.length, 'key')} with a lease.`);
     this.note(formatMassDeleteWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
     const writeResult =
@@ -127,7 +127,8 @@ an empty prefix or a backup of another cluster, a warning shows how many keys ar
       { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
         if (!hasMatchingKeys) return `There are no keys with this prefix, either now or after ${position}.`;
-        if (changes.length === 0) return `No key with this prefix has to change for the state after ${position}.`;
+        if (changes.length === 0)
+          return `No key with this prefix needs to change to match the state after ${position}.`;
         return writeResult === undefined
           ? `Without --dry-run, this restores ${restoreDescription}.`
           : `Restored ${restoreDescription}, at index ${writeResult.index}.`;
@@ -155,7 +156,7 @@ an empty prefix or a backup of another cluster, a warning shows how many keys ar
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.rewriteSuggestedCommands(
         [
-          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
+          `Created data directories for ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),

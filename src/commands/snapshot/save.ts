@@ -19,8 +19,8 @@ export class SnapshotSave extends BaseCommand {
   static override summary = 'Save the state of a running cluster to a file.';
 
   static override description =
-    prose`The file contains every write that was acknowledged before the command started. Any node can serve it, and
-writes continue meanwhile. The command checks the file before it reports success.`;
+    prose`The file contains every write that was acknowledged before the command started. Any node can serve the
+snapshot, and writes are not blocked. The file is verified before the command reports success.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
@@ -64,10 +64,10 @@ writes continue meanwhile. The command checks the file before it reports success
     const info = await checkSnapshot(createStreamReader(writtenChunks));
     // Verification may stop before the end of the stream, so end the generator to close the connection.
     await writtenChunks.return();
-    if (info === undefined) throw createDamagedDownloadError('Do not use what was written. Try again.');
+    if (info === undefined) throw createDamagedDownloadError('Discard the output and try again.');
   }
 }
 
 function createDamagedDownloadError(advice: string): RaftError {
-  return new RaftError('unreachable', 'The snapshot arrived damaged.', { suggestions: [advice] });
+  return new RaftError('unreachable', 'The snapshot was corrupted in transit.', { suggestions: [advice] });
 }

@@ -6,16 +6,16 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {
-  static override summary = 'Create a certificate authority for a cluster.';
+  static override summary = 'Create a certificate authority (CA) for a cluster.';
 
   static override description =
     prose`Writes ca.crt, which is public, and ca.key, which must stay secret: it gives full control of the cluster. Do
-not copy the directory to the nodes. Use a separate authority for each cluster.`;
+not copy the directory to the nodes. Use a separate CA for each cluster.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> ~/raft-tls'];
 
   static override args = {
-    directory: optionalArgument(`The directory. Default: ./${DEFAULT_TLS_DIR}.`, parseDirectory),
+    directory: optionalArgument(`Where to create the CA. Default: ./${DEFAULT_TLS_DIR}.`, parseDirectory),
   };
 
   async run(): Promise<void> {

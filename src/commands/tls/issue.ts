@@ -20,10 +20,10 @@ export class TlsIssue extends BaseCommand {
   static override summary = 'Issue a certificate or a token for a node, a person or a program.';
 
   static override description =
-    prose`Writes one file, with the private key, the certificate and the authority. Copy it to its owner, who passes it
-with --tls or RAFT_TLS. Roles: read; write, which may also read; admin, which may also change members and the leader.
-The log records the name with each write. A token is for clients that cannot use a certificate: they send it in the
-header "Authorization: Bearer TOKEN".`;
+    prose`Writes one file with the private key, the certificate and the CA certificate. Its owner passes it with --tls
+or RAFT_TLS. The read role can read, write can also write, and admin can also change the membership and the leader. The
+log records the name with each write. Clients that cannot use a certificate can send a token instead, in the header
+"Authorization: Bearer TOKEN".`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> --node 1 --host node1.example.com,10.0.0.1',
@@ -34,7 +34,7 @@ header "Authorization: Bearer TOKEN".`;
   static override args = { name: optionalArgument('Name of a person or a program.') };
 
   static override flags = {
-    role: Flags.option({ options: CLIENT_ROLES, description: 'What the owner may do.', exclusive: ['node'] })(),
+    role: Flags.option({ options: CLIENT_ROLES, description: 'Access level to grant.', exclusive: ['node'] })(),
     node: Flags.custom<NodeId>({
       description: 'ID of a node, instead of a NAME.',
       helpValue: 'ID',
@@ -47,13 +47,11 @@ header "Authorization: Bearer TOKEN".`;
       parse: async (text) => parseHosts(text),
     })(),
     days: countFlag({
-      description: `Valid for this many days. Default: ${DEFAULT_VALIDITY_DAYS}.`,
+      description: `Validity period in days. Default: ${DEFAULT_VALIDITY_DAYS}.`,
       max: VALIDITY_DAYS_MAX,
     }),
-    token: Flags.boolean({ description: 'Print a token instead.', exclusive: ['node'] }),
-    ca: directoryFlag({
-      description: 'Directory of the certificate authority. Default: ./tls, or that of the local cluster.',
-    }),
+    token: Flags.boolean({ description: 'Print a token instead of writing a certificate.', exclusive: ['node'] }),
+    ca: directoryFlag({ description: "CA directory. Default: ./tls, or the local cluster's." }),
   };
 
   async run(): Promise<void> {
@@ -70,7 +68,7 @@ header "Authorization: Bearer TOKEN".`;
     if (existing !== undefined && (existing.name !== identity.name || existing.role !== identity.role))
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem has another certificate: ${existing.name}, ${existing.role}.`,
+        `${fileName}.pem already holds a different certificate: ${existing.name}, ${existing.role}.`,
         { suggestions: ['Choose another name, or delete the file.'] },
       );
     const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? [], days });

@@ -11,13 +11,12 @@ import {
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {
-  static override summary = 'Renew all certificates of an authority.';
+  static override summary = 'Renew all certificates issued by a certificate authority (CA).';
 
   static override description =
-    prose`Replaces the files that raft tls issue has written, with new keys and the same content. Copy them over the
-old ones, in any order: nodes and clients load them without a restart. To replace the authority too, renew with
---new-ca and copy all files, then renew with --forget-old-ca and copy them again. Until then, old and new certificates
-work together. Tokens of the old authority then stop working.`;
+    prose`Reissues the files from raft tls issue with new keys. Copy them over the old ones in any order: nodes and
+clients reload them without a restart. To rotate the CA too, renew with --new-ca and distribute all files, then renew
+with --forget-old-ca and distribute them again. Certificates and tokens from the old CA work until that last step.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -26,18 +25,15 @@ work together. Tokens of the old authority then stop working.`;
   ];
 
   static override args = {
-    directory: optionalArgument(
-      `Directory of the certificate authority. Default: ./${DEFAULT_TLS_DIR}, or that of the local cluster.`,
-      parseDirectory,
-    ),
+    directory: optionalArgument(`CA directory. Default: ./${DEFAULT_TLS_DIR}, or the local cluster's.`, parseDirectory),
   };
 
   static override flags = {
     'new-ca': Flags.boolean({
-      description: 'Also replace the authority. The old one is still trusted.',
+      description: 'Also replace the CA. The old one remains trusted.',
       exclusive: ['forget-old-ca'],
     }),
-    'forget-old-ca': Flags.boolean({ description: 'No longer trust earlier authorities.' }),
+    'forget-old-ca': Flags.boolean({ description: 'Stop trusting earlier CAs.' }),
   };
 
   async run(): Promise<void> {

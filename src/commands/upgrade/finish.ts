@@ -7,8 +7,8 @@ export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
 
   static override description =
-    prose`Before this command, you can still roll back to the old version. Afterwards you cannot, because older versions
-cannot read the data. If the new version has such features, every member must run it; otherwise the exit code is 78.`;
+    prose`Until you run this, you can roll back to the old version. Afterwards, older versions cannot read the data. The
+exit code is 78 if there are features to enable and a member is not running the new version.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -23,7 +23,7 @@ cannot read the data. If the new version has such features, every member must ru
     const { level, isRaised } = await withClient(flags, (client) => client.finishUpgrade());
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
-      : 'Nothing to finish: all features of this version are on.';
+      : 'Nothing to finish: all features of this version are enabled.';
     this.printResult({ level, isRaised }, () => escapeMultilineIfTty(text));
   }
 }

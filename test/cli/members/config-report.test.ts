@@ -112,8 +112,8 @@ describe('raft config get', () => {
     const text = renderConfigReport(buildConfigReport(view, leader), view);
 
     expect(text).toMatch(/^node10 +joining +yes +8 +1 /m);
-    expect(text).toContain('Configuration 8, joint. Decisions need a majority of the old voters');
-    expect(text).toContain('It waits for node2.');
+    expect(text).toContain('Configuration 8, joint. Decisions need majorities of both');
+    expect(text).toContain('Waiting for node2.');
     expect(text).not.toContain('no leader');
   });
 
@@ -134,7 +134,7 @@ describe('the progress of a change', () => {
     const configuration = { index: 2, phase: 'catching-up', waitsFor: ['4', '5'] } as const;
 
     expect(renderChangeProgress(statusOf('1', { lastIndex: 1000, members, configuration }), view)).toEqual([
-      'catching-up: New voters copy the log before they vote.',
+      'catching-up: New voters are catching up with the log.',
       '  waiting for 4: 250 of 1000 entries',
       '  waiting for 5: 0 of 1000 entries',
     ]);
@@ -142,7 +142,7 @@ describe('the progress of a change', () => {
 
   it('names the nodes that a phase waits for', () => {
     expect(renderChangeProgress(leader, view)).toEqual([
-      'joint: Decisions need a majority of the old voters and one of the new voters.',
+      'joint: Decisions need majorities of both the old and the new voters.',
       '  waiting for 2',
     ]);
   });

@@ -20,7 +20,7 @@ it('a node behind a proxy that has run without a certificate still starts, with 
   const settings = { id: nodeId('1'), tls: undefined, insecure: false };
   const start = { settings, url: 'https://kv.example.com', command: 'raft node run' };
 
-  expect(checkTlsMismatch({ ...start, hasStartedBefore: true })).toContain('serves without TLS');
+  expect(checkTlsMismatch({ ...start, hasStartedBefore: true })).toContain('serving without TLS');
   expect(() => checkTlsMismatch({ ...start, hasStartedBefore: false })).toThrow(
     expect.objectContaining({ code: 'usage' }),
   );

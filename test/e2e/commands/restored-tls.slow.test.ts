@@ -71,5 +71,5 @@ it('a node with an https address needs a certificate, or a proxy that its user v
   // The directory remembers that.
   const again = await paste([['node', 'run', '--data-dir', 'third/node-1']]);
   again.child.kill('SIGTERM');
-  expect((await again.ended).stdout).not.toContain('serves without TLS');
+  expect((await again.ended).stdout).not.toContain('serving without TLS');
 });
