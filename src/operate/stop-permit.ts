@@ -143,7 +143,7 @@ async function checkAndReserve(
   const { index, ...unavailableNodes } = await client.reserveStop({ id: nodeId(id), ttlMs, owner, isShared });
   if (index !== null) return { id, name, index };
   if (!isShared && unavailableNodes.reserved.includes(id))
-    throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
+    throw new RaftError('quorum-at-risk', `${name} is already reserved for a stop.`, {
       suggestions: suggestRelease([name]),
     });
   throw createStopDeniedError(

@@ -40,12 +40,12 @@ function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string)
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
-    throw new RaftError('usage', `${name} cannot lead: it is not a voter.`, {
-      suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],
+    throw new RaftError('usage', `${name} cannot become the leader: it is not a voter.`, {
+      suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # makes it a voter`],
     });
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;
-  throw new RaftError('unreachable', `${name} cannot lead: it does not answer. Nothing was changed.`, {
+  throw new RaftError('unreachable', `${name} cannot become the leader: it does not answer. Nothing was changed.`, {
     suggestions: [`Start it: raft cluster start ${quoteShellArg(name)}`],
   });
 }

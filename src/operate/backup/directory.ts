@@ -131,7 +131,7 @@ export async function listBackup(dir: string): Promise<BackupListing> {
 async function requireBackup(dir: string): Promise<BackupListing> {
   const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
-  throw new RaftError('no-such-file', `${dir} has no snapshot of a backup, so nothing can be restored from it.`, {
+  throw new RaftError('no-such-file', `${dir} contains no backup snapshot, so nothing can be restored from it.`, {
     suggestions: ['raft backup --help'],
   });
 }

@@ -82,7 +82,7 @@ export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
     stopReason === 'complete' &&
     entries.at(-1)?.index === file.last &&
     entries.every(({ index }, i) => index === file.first + i);
-  if (!isComplete) throw createDamagedFileError(file, 'does not have the entries of its name');
+  if (!isComplete) throw createDamagedFileError(file, 'does not contain the entries that its name indicates');
   return { ...header, entries, frames };
 }
 
@@ -105,7 +105,7 @@ export async function writeBackupSnapshot(
   await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
     async choosePath(temporaryPath) {
       info = await verifySnapshotFile(temporaryPath);
-      if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
+      if (info === undefined) throw new RaftError('unreachable', 'The snapshot was corrupted in transit.');
       await validate?.(info);
       const path = getBackupSnapshotPath(dir, info.index);
       // The write never replaces an existing file, so move a damaged file of the same name aside.
@@ -222,7 +222,7 @@ export class MachineNeededError extends RaftError {
   constructor(snapshot: Snapshot) {
     const owner = describeMachine(getSnapshotMachineName(snapshot));
     super('unsupported', `This backup is of ${owner}. Without --machine FILE, only its snapshots can be restored.`, {
-      suggestions: [`Add --machine FILE, or take the nearest snapshot: --index ${snapshot.info.index}`],
+      suggestions: [`Add --machine FILE, or use the nearest snapshot: --index ${snapshot.info.index}`],
     });
     this.snapshot = snapshot;
   }

@@ -36,10 +36,10 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     // Some member has not responded, and the backup may know that one.
     if (view.membersSource?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
-      throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.responseSummary}.`);
+      throw new RaftError('unreachable', `None of the nodes known to this backup answered: ${view.responseSummary}.`);
     throw new RaftError(
       'configuration',
-      `${dir} may be the backup of another cluster: it has seen none of these nodes before.`,
+      `${dir} may be the backup of another cluster: none of these nodes are known to it.`,
       { suggestions: [NEW_DIRECTORY_ADVICE] },
     );
   }
@@ -79,7 +79,7 @@ export function isClusterBehind({ leader }: ClusterView, { index, term }: Cluste
 export function createDivergedHistoryError(reason: string): RaftError {
   return new RaftError(
     'configuration',
-    `The cluster does not continue this backup: ${reason}. It was rolled back or bootstrapped again.`,
+    `The cluster has diverged from this backup: ${reason}. It was rolled back or bootstrapped again.`,
     { suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'] },
   );
 }

@@ -10,7 +10,7 @@ import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
 import { createDamagedFileError, type EntryBatch, getEntryTimeMs, MachineNeededError } from './files.ts';
 
-const MACHINE_MISMATCH_HINT = '. The machine of --machine may differ from that of the nodes, or not be deterministic';
+const MACHINE_MISMATCH_HINT = '. The code in --machine may differ from what the nodes run, or be nondeterministic';
 
 /** Replays a backup's entries on a snapshot. If the state machine's code is missing, tracks only the log position. */
 export class BackupReplay {
@@ -117,8 +117,8 @@ function requireLoadableSnapshot(snapshot: Snapshot, machine: MachineType): void
   const owner = getSnapshotMachineName(snapshot);
   if (!canOwnSnapshot(machine.name, owner))
     throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, [
-      owner === 'kv' ? 'Omit --machine.' : 'Give the file of that machine: --machine FILE',
+      owner === 'kv' ? 'Omit --machine.' : 'Pass that state machine: --machine FILE',
     ]);
   if (machine.create().restore === undefined)
-    throw new WrongMachineError('The machine of --machine has no restore(), so it cannot load a snapshot.');
+    throw new WrongMachineError('The state machine in --machine has no restore(), so it cannot load a snapshot.');
 }

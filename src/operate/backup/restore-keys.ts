@@ -110,7 +110,7 @@ export function buildRestoreTransaction(differences: readonly KeyDifference[]): 
     return transaction;
   throw new RaftError(
     'too-large',
-    `The changes of ${pluralize(differences.length, 'key')} exceed one transaction: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
+    `The changes to ${pluralize(differences.length, 'key')} exceed the transaction limit: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
     { suggestions: ['Choose a longer --prefix, or restore a new cluster.'] },
   );
 }
@@ -126,7 +126,7 @@ export async function sendRestoreTransaction(
   const othersSuffix = others.length === 0 ? '' : ` and ${pluralize(others.length, 'other')}`;
   throw new RaftError(
     'answered-no',
-    `The key ${JSON.stringify(first)}${othersSuffix} changed meanwhile. The restore changed nothing.`,
+    `The key ${JSON.stringify(first)}${othersSuffix} changed during the restore. Nothing was restored.`,
     { suggestions: ['Try again.'] },
   );
 }

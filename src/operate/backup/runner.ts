@@ -233,7 +233,7 @@ class BackupRunner {
       await this.#addSnapshot();
       const remainingProblem = await this.#findLatestStateProblem(withTestRestore);
       if (remainingProblem !== undefined)
-        throw new RaftError('damaged', `The last state cannot be restored: ${remainingProblem}`, {
+        throw new RaftError('damaged', `The latest state cannot be restored: ${remainingProblem}`, {
           suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
@@ -257,7 +257,7 @@ class BackupRunner {
       if (missingMachineError !== undefined)
         report({
           type: 'not-replayed',
-          reason: `${missingMachineError.message} The last is at index ${snapshot.index}.`,
+          reason: `${missingMachineError.message} The latest one is at index ${snapshot.index}.`,
         });
     }).catch((error: unknown) => this.#recordOutdatedMachine(error));
     return problem?.message;

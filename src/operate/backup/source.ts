@@ -163,7 +163,7 @@ export class BackupSource {
     from: number,
     throughIndex: number,
   ): RaftError | undefined {
-    if (commitIndex === null) return new RaftError('no-leader', `${server} knows no leader.`);
+    if (commitIndex === null) return new RaftError('no-leader', `${server} has no leader.`);
     const requiredIndex = Math.max(this.#highestCommitIndex, throughIndex);
     this.#highestCommitIndex = Math.max(this.#highestCommitIndex, commitIndex);
     const availableIndex = Math.min(commitIndex, from - 1 + entries.length);

@@ -15,11 +15,11 @@ export function diagnoseClientCertificate({ cert, ca }: MemberTlsOptions): strin
   // Despite its name, `keyUsage` holds the extended key usage.
   const extendedKeyUsages: readonly string[] | undefined = certificate.keyUsage;
   if (extendedKeyUsages !== undefined && !extendedKeyUsages.includes(CLIENT_AUTH_OID))
-    return 'it is not for clients (extendedKeyUsage)';
+    return 'it is not valid for client authentication (extendedKeyUsage)';
   const authorities = typeof ca === 'string' ? (ca.match(/-----BEGIN .+?-----END [^-]+-----/gs) ?? []) : [];
   const isFromOtherAuthority =
     authorities.length > 0 && !authorities.some((pem) => certificate.checkIssued(new X509Certificate(pem)));
-  return isFromOtherAuthority ? 'it is not from the authority in --cacert' : undefined;
+  return isFromOtherAuthority ? 'it is not signed by the CA in --cacert' : undefined;
 }
 
 /** Suggests a fix if this host rejected a member's certificate. Returns undefined if `failure` has another cause. */

@@ -75,8 +75,8 @@ export async function detectEtcd(
   if (detected !== 'certificate') return detected;
   throw new RaftError(
     'not-permitted',
-    `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
-    { suggestions: ['For etcd: --cacert FILE --cert FILE --key FILE. For a node of this program: --tls FILE'] },
+    `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for a client certificate.`,
+    { suggestions: ['For etcd: --cacert FILE --cert FILE --key FILE. Otherwise: --tls FILE'] },
   );
 }
 
@@ -86,9 +86,9 @@ function createUnsupportedProgramError(
   refusedUrls: ReadonlySet<string>,
 ): RaftError {
   const describeMissing = (url: string) =>
-    refusedUrls.has(url) ? `Nothing listens at ${url}.` : `The state of ${url} is unknown.`;
+    refusedUrls.has(url) ? `Nothing is listening at ${url}.` : `The state of ${url} is unknown.`;
   const descriptions = urls.map((url) => hashicorpStatuses.get(url)?.description ?? describeMissing(url));
-  return new RaftError('unsupported', `${descriptions.join(' ')} raft does not diagnose this program while it runs.`, {
+  return new RaftError('unsupported', `${descriptions.join(' ')} raft has no live diagnosis for this program.`, {
     suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
   });
 }
@@ -158,13 +158,13 @@ async function probeHashicorpServer(
   const leaderExchange = await get('/v1/sys/leader');
   const leader =
     leaderExchange.type === 'answered' ? getField(tryParseJsonBytes(leaderExchange.body), 'leader_address') : undefined;
-  const listPeers = `${formatVaultCommand('operator raft list-peers')}   # needs a token, and a leader that runs`;
+  const listPeers = `${formatVaultCommand('operator raft list-peers')}   # needs a token and a running leader`;
   return buildStatus(describeReportedLeader(leader), leader ? listPeers : formatVaultCommand('status'));
 }
 
 /** Describes the leader that a server reports, which may no longer be running. */
 function describeReportedLeader(leader: unknown): string {
-  if (leader === '') return 'knows no leader';
+  if (leader === '') return 'has no leader';
   const isAddress = typeof leader === 'string' && /^[!-~]+$/.test(leader);
   return isAddress ? `names ${leader} as its last known leader` : 'does not report a leader';
 }

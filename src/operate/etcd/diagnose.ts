@@ -13,7 +13,7 @@ import * as performanceRules from './rules/performance-rules.ts';
 /** Reports members that are known only from peer metrics: no member list or flag gives their addresses. */
 const findMembersWithoutAddress: EtcdRule = ({ unknownPeerCount, running }) => {
   if (unknownPeerCount === 0) return [];
-  const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(running)} does not give the list.`;
+  const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(running)} did not return the member list.`;
   const suggestion = 'Give the addresses of all members with --endpoints or --server.';
   return [{ code: 'out-of-reach', nodes: [], message, suggestions: [suggestion] }];
 };

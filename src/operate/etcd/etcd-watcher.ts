@@ -231,7 +231,7 @@ export class EtcdWatcher {
     const fullReason =
       certificateProblem === undefined
         ? reason
-        : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${certificateProblem}`;
+        : `${reason} (${etcdctl.flags.cert ?? 'from ETCDCTL_CERT'}): ${certificateProblem}`;
     const advice =
       (reason === LOGIN_NEEDS_LEADER_REASON ? 'Start the members that are down, then try again.' : undefined) ??
       suggestServerCertificateFix(

@@ -60,7 +60,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
       renewCertificates:
         'change no file. The etcd operator renews certificates, and shows its state: oc describe co etcd',
       addsMembers: true,
-      join: 'follow "Replacing an unhealthy etcd member" in the documentation of OpenShift.',
+      join: 'follow "Replacing an unhealthy etcd member" in the OpenShift documentation.',
       raiseQuota: 'raise the quota in the settings of the etcd operator: oc edit etcd/cluster',
     };
   const renewCommands = ['server', 'peer', 'healthcheck-client'].map((name) => `kubeadm certs renew etcd-${name}`);
@@ -70,7 +70,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
     start: `restart the static pod: ${moveOut} && sleep 20 && ${moveBack}`,
     renewCertificates: `run: ${renewCommands.join(' && ')}`,
     join: `give the manifest the --initial-cluster that member add prints and --initial-cluster-state=existing, then run: ${moveBack}`,
-    raiseQuota: `set a larger --quota-backend-bytes in ${manifest} on one machine after the other.`,
+    raiseQuota: `set a larger --quota-backend-bytes in ${manifest}, one machine at a time.`,
   };
 }
 

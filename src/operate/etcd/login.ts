@@ -66,7 +66,7 @@ export class EtcdLogin {
       }
       const reason = String(getField(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
       const explanation = reason === '' ? `HTTP status ${exchange.status}` : reason;
-      throw new RaftError('not-permitted', `${url} does not log in ${this.#credentials.name}: ${explanation}.`);
+      throw new RaftError('not-permitted', `${url} rejected the login of ${this.#credentials.name}: ${explanation}.`);
     }
   }
 }

@@ -136,7 +136,7 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
     return { type: 'unreachable', reason };
   }
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
-  if (code.startsWith('HPE_')) return { type: 'unreachable', reason: `${stripScheme(url)} is not for HTTP` };
+  if (code.startsWith('HPE_')) return { type: 'unreachable', reason: `${stripScheme(url)} does not speak HTTP` };
   // With TLS 1.3, a server rejects a client certificate by closing a connection that is already established.
   if (sent && cause === 'connection') {
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
@@ -154,5 +154,5 @@ function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answer
   if (/permission denied/.test(text)) return ROOT_ONLY_REASON;
   if (/CommonName/.test(text)) return 'it does not report its status to a certificate with a common name';
   if (/bad certificate|tls:/.test(text)) return 'its own certificate does not allow it to forward requests';
-  return `its answer is ${exchange.status} at ${stripScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
+  return `it returns HTTP ${exchange.status} at ${stripScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
 }

@@ -39,7 +39,7 @@ export function suggestReplacement(
   const addCommand = `member add ${quoteShellArg(name)} --peer-urls=${quoteShellArg(peerUrls.join(','))}`;
   return [
     etcdctl(via, `member remove ${id}`),
-    formatStep(name, 'move the data directory away, and keep it.'),
+    formatStep(name, 'move the data directory aside, and keep it.'),
     ...(advice.addsMembers ? [] : [etcdctl(via, addCommand)]),
     formatStep(name, advice.join),
   ];

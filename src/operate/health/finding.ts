@@ -60,7 +60,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
     ...(stopped.length === 0 ? [] : [start]),
     ...(notListening.length === 0 ? [] : [formatRestartAdvice(notListening)]),
     ...suggestForFailure(others, ['silent'], (names) => [
-      `Check on the machine of ${names} whether the process is paused, short of CPU, or blocked on disk I/O.`,
+      `On the machine of ${names}, check whether the process is paused, short of CPU, or blocked on disk I/O.`,
     ]),
     ...suggestNetworkChecks(others),
     ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),
@@ -92,8 +92,8 @@ export function formatNodeArguments(nodes: readonly ObservedNode[]): string {
 /** If nothing listens at an address, the process may have exited or may listen elsewhere. */
 function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
   // Do not name the address flag: this text is also used for other programs, such as etcd.
-  const [address, runs] = nodes.length === 1 ? ['its address', 'it runs'] : ['their addresses', 'they run'];
-  return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${runs}.`;
+  const [address, itIs] = nodes.length === 1 ? ['its address', 'it is'] : ['their addresses', 'they are'];
+  return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${itIs} running.`;
 }
 
 /** Describes nodes that sent no status, grouped by failure: `node1 is paused, node2 and node3 are down`. */

@@ -52,5 +52,5 @@ export function findStopBlocker(
     if (remainingCount < quorumSize)
       return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasonsText}.`;
   }
-  return `The voters that would be left are not known to reach each other${reasonsText}.`;
+  return `The remaining voters may not be able to reach each other${reasonsText}.`;
 }

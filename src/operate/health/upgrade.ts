@@ -49,7 +49,7 @@ export function isUpgrading({ nodes, upgrade, leader }: UpgradeOverview): boolea
 /** Returns lines with each node's version and what the upgrade waits for. The last may be a command to run. */
 export function describeUpgrade(overview: UpgradeOverview): readonly string[] {
   const missing = overview.upgrade.missingCommands?.map(({ command, nodes }) => `${command} on ${nodes.join(', ')}`);
-  const note = `The members run different versions of their machine. Commands that are missing: ${missing?.join('; ')}.`;
+  const note = `The members run different versions of the state machine. Missing commands: ${missing?.join('; ')}.`;
   return [...(missing === undefined ? [] : [note]), ...describeVersions(overview)];
 }
 

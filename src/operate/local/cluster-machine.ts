@@ -16,7 +16,7 @@ export function requireMachineArgument({ dir, machine, machineFile }: Cluster): 
   throw new RaftError('no-such-file', `The cluster in ${dir} runs ${describeMachine(machine)}, but ${problem}.`, {
     suggestions: [
       'raft cluster up --machine FILE   # if the cluster is stopped',
-      'raft cluster restart --machine FILE   # if it runs',
+      'raft cluster restart --machine FILE   # if it is running',
     ],
   });
 }

@@ -78,7 +78,7 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
   await stopNodes([node]);
   await removeFromClusterFile(cluster, [node.id]);
   await removeNodeFiles(node);
-  return new RaftError(code, `${message}\n${node.name} was deleted again. The members are unchanged.`, {
+  return new RaftError(code, `${message}\n${node.name} was deleted. The membership is unchanged.`, {
     suggestions: ['raft config get'],
     cause: error,
   });

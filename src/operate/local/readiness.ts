@@ -150,7 +150,7 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
   const { name } = child.node;
   const message =
     certificateError === undefined
-      ? `${name} runs, but does not follow the leader.${await formatLastOutput(child)}`
+      ? `${name} is running, but is not following the leader.${await formatLastOutput(child)}`
       : `${name} is running, but cannot join the cluster. ${certificateError.message}`;
   return new RaftError('unreachable', message, {
     suggestions: certificateError?.suggestions ?? ['raft status   # shows what is wrong'],

@@ -55,6 +55,6 @@ async function stopNode(
   throw new RaftError(
     'unexpected',
     `${node.name} (pid ${identity.pid}) is still running ${KILL_WAIT_MS / 1000} s after SIGKILL.`,
-    { suggestions: ['Its disk may hang. Look for I/O errors: dmesg'] },
+    { suggestions: ['Its disk may be hung. Look for I/O errors: dmesg'] },
   );
 }

@@ -148,8 +148,8 @@ async function readPeersAndOutdatedMarker(
 async function readIdentity(directory: string): Promise<NodeIdentity> {
   const bytes = await readBytes(join(directory, NODE_FILE), 0, SMALL_BODY_BYTES_MAX);
   if (bytes.length === 0)
-    throw new RaftError('no-such-file', `${directory} has no data of a node.`, {
-      suggestions: [`ls ${quoteShellArg(directory)}   # before-rejoin-N has what was there earlier, if it exists`],
+    throw new RaftError('no-such-file', `${directory} contains no node data.`, {
+      suggestions: [`ls ${quoteShellArg(directory)}   # look for earlier data in before-rejoin-N`],
     });
   const decoded = decodeIdentity(bytes);
   if (decoded.type === 'unknown')

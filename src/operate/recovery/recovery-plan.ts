@@ -90,7 +90,7 @@ function requireOneMachine(survivors: readonly Survivor[], givenName: string | u
   const other = expected && known.find(({ machine }) => !canMachinesMix(machine, expected.machine));
   if (expected === undefined || other === undefined) return;
   throw new WrongMachineError(
-    `${other.name} has the data of ${describeMachine(other.machine)}, but ${expected.name} is of ${describeMachine(expected.machine)}.`,
+    `${other.name} has the data of ${describeMachine(other.machine)}, but ${expected.name} has the data of ${describeMachine(expected.machine)}.`,
   );
 }
 

@@ -111,7 +111,7 @@ async function addWithoutPort(cluster: TestCluster): Promise<void> {
     if (!isTaken) continue;
     expect({ code, stderr }).toEqual({
       code: 73,
-      stderr: expect.stringContaining('was deleted again.'),
+      stderr: expect.stringContaining('was deleted.'),
     });
     expect((await cluster.read()).nodes).toHaveLength(length);
     return;

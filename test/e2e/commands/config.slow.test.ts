@@ -103,7 +103,7 @@ describe('the members of a cluster', () => {
     expect(JSON.parse(preview.stdout)).toMatchObject({ error: { code: 'quorum-at-risk', message } });
     expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('That is not a majority.') });
     expect(transfer.code).toBe(69);
-    expect(transfer.stderr).toContain(`${dead} cannot lead: it does not answer.`);
+    expect(transfer.stderr).toContain(`${dead} cannot become the leader: it does not answer.`);
     expect(transfer.stderr).toContain(`raft cluster start ${dead} --dir`);
     expect((await cluster.leader()).configuration).toMatchObject({ index, phase: 'stable' });
     await cluster.do(`cluster start ${dead}`);
@@ -161,8 +161,8 @@ describe('leadership', () => {
 
     expect(named.code).toBe(0);
     expect(JSON.parse(named.stdout)).toMatchObject({ name: heir, term: term + 1 });
-    expect(same.stdout).toMatch(new RegExp(`^${heir} leads in term ${term + 1} at http://`));
-    expect(fittest.stdout).toMatch(new RegExp(`leads in term ${term + 2} at http://`));
+    expect(same.stdout).toMatch(new RegExp(`^${heir} is the leader in term ${term + 1} at http://`));
+    expect(fittest.stdout).toMatch(new RegExp(`is the leader in term ${term + 2} at http://`));
     expect((await voters())[0]).not.toBe(heir);
     expect(learner).toMatchObject({ code: 2, stderr: expect.stringContaining('raft config promote reader') });
     expect(nobody.code).toBe(2);

@@ -46,7 +46,7 @@ it('raft status names two followers that do not reach each other, and promises n
   const cuts = selectBlockedLinks(nodes, (from, to) => from.name !== leader && to.name !== leader);
   await setLinkFaults(cluster, { cuts, delayMs: 0 });
 
-  await printed(cluster, /^node\d and node\d do not reach each other within a second\. If node\d, the leader, fails,/m);
+  await printed(cluster, /^node\d and node\d cannot reach each other within a second\. If node\d, the leader, fails,/m);
   const { stdout } = await cluster.run('status');
   expect(stdout).toMatch(/^Writes are accepted\. The next failure may stop writes\.$/m);
   expect(stdout).toContain('raft cluster heal');

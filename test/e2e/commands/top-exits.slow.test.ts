@@ -48,7 +48,7 @@ describe('raft top', () => {
     const change = cluster.start('config', 'promote', 'node4');
     const terminal = topOf(cluster, SMALL);
 
-    await terminal.shows(/^│ ! The membership change cannot finish: it waits for node4, which is paused\./m);
+    await terminal.shows(/^│ ! The membership change is stuck waiting for node4, which is paused\./m);
     expect(terminal.text).toMatch(/^│ {2,}raft cluster resume node4 /m);
     expect(terminal.text).toMatch(/^╰ Changing members \(catching-up\)\. Waiting for node4\./m);
     await cluster.do('cluster resume node4');

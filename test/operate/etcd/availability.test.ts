@@ -127,7 +127,7 @@ describe('what can fail', () => {
     const answers = [runs('m1', 'm1', all, leader), runs('m2', 'm1', all, apart)];
     expect(tolerated(...answers, runs('m3', 'm1', all, apart))).toEqual([
       0,
-      'm2 and m3 receive no messages from each other. If the leader fails, there may be no new one.',
+      'm2 and m3 receive no messages from each other. If the leader fails, the election may fail too.',
     ]);
   });
 
@@ -142,7 +142,7 @@ describe('what can fail', () => {
     const answers = [runs('m1', 'm1', all, { hears: ['m3'] }), runs('m2', 'm1', all, follower)];
     expect(tolerated(...answers, runs('m3', 'm1', all, follower))).toEqual([
       0,
-      'm2 runs, but m1, the leader, gets no answers from it.',
+      'm2 is running, but m1, the leader, gets no answers from it.',
     ]);
   });
 
@@ -162,7 +162,7 @@ it('a member that was removed is none, although it still runs', () => {
   const status = old.status && { ...old.status, commitIndex: 8 };
   expect(tolerated({ ...old, status }, ...answers)).toEqual([
     0,
-    'The member at http://m3:2379 was removed from the cluster, but still runs.',
+    'The member at http://m3:2379 was removed from the cluster, but is still running.',
   ]);
 });
 
@@ -218,7 +218,7 @@ it('a given address that fails is reported, unless it may be that of a missing m
   const [m1, m2, m3] = [runs('m1', 'm1', NAMES), runs('m2', 'm1', NAMES), runs('m3', 'm1', NAMES)];
   expect(tolerated(m1, m2, m3, fails('old', 'refused'))).toEqual([
     1,
-    'http://old:2379 is not in the member list, and gives no response: it is tested.',
+    'http://old:2379 is not in the member list, and does not respond: it is tested.',
   ]);
   expect(verdict(m1, m2, fails('m3', 'refused'), fails('alias', 'refused')).codes).toEqual(['node-down']);
 });
@@ -234,7 +234,7 @@ describe('members without a leader', () => {
   it('are cut off if nothing arrives, although they say that they are connected', () => {
     expect(tolerated(...cut)).toEqual([
       0,
-      'Writes are not possible: m1, m2 and m3 run, but receive no messages from each other.',
+      'Writes are not possible: m1, m2 and m3 are running, but receive no messages from each other.',
     ]);
   });
 
@@ -245,7 +245,7 @@ describe('members without a leader', () => {
   it('may wait for their disks if they still name one', () => {
     const answers = NAMES.map((name) => runs(name, name === 'm1' ? null : 'm1', NAMES, { hears: [] }));
     expect(tolerated(...answers)).toEqual([0, expect.stringContaining('do not show why')]);
-    expect(advice(...answers)).toContain('on the machine of m2 and m3: does the disk hang?');
+    expect(advice(...answers)).toContain('on the machine of m2 and m3: is the disk hung?');
   });
 });
 
@@ -255,7 +255,7 @@ it('a follower that is cut off from all is one problem', () => {
     runs('m2', 'm1', NAMES, { hears: ['m1'], keepAlives: 4 }),
     runs('m3', null, NAMES, { hears: [], keepAlives: 0 }),
   ];
-  expect(tolerated(...answers)).toEqual([0, 'm3 runs, but m1, the leader, gets no answers from it.']);
+  expect(tolerated(...answers)).toEqual([0, 'm3 is running, but m1, the leader, gets no answers from it.']);
 });
 
 it('a link with TLS is tried with the certificate of a peer', () => {
@@ -266,7 +266,7 @@ it('a link with TLS is tried with the certificate of a peer', () => {
 
 it('a silent address says nothing about the cluster, and may wait for a majority', () => {
   expect(verdict(fails('m1', 'silent')).writes).toBe('unknown');
-  expect(advice(fails('m1', 'silent'))).toContain('only once it reaches a majority');
+  expect(advice(fails('m1', 'silent'))).toContain('only once it can reach a quorum');
 });
 
 it.each([

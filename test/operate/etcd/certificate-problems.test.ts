@@ -18,6 +18,6 @@ it('names what is wrong with the certificate that members do not accept', async 
   expect(certificates.map((cert) => diagnoseClientCertificate({ cert, ca }))).toEqual([
     undefined,
     expect.stringMatching(/^it expired on \d{4}-\d\d-\d\d$/),
-    'it is not from the authority in --cacert',
+    'it is not signed by the CA in --cacert',
   ]);
 });

@@ -29,8 +29,8 @@ it.each([
     { generation: 1, revision: '62' },
     'the data of m1 differs from that of the others',
   ],
-  ['of an earlier round', { generation: 0, revision: '62' }, 'the data of the members differs'],
-  ['at another revision', { generation: 1, revision: '61' }, 'the data of the members differs'],
+  ['of an earlier round', { generation: 0, revision: '62' }, 'the data differs between members'],
+  ['at another revision', { generation: 1, revision: '61' }, 'the data differs between members'],
 ])('a hash %s', (_, first, said) => {
   const other = { generation: 1, revision: '62', value: 7 };
   expect(saidAbout([{ ...first, value: 8 }, other, other])).toBe(`Reads and writes are refused: ${said}.`);

@@ -145,9 +145,9 @@ describe('an address of another program', () => {
 
   it.each([
     [/^Consul at \S+ names c1:8300 /, 'consul operator raft list-peers -stale', consul('c1:8300')],
-    [/^Consul at \S+ knows no leader/, 'consul members', consul('')],
+    [/^Consul at \S+ has no leader/, 'consul members', consul('')],
     [/^Nomad at \S+ names n3:4647 /, 'nomad operator raft list-peers -stale', { '/v1/status/leader?stale': 'n3:4647' }],
-    [/^Nomad at \S+ knows no leader/, 'nomad operator raft list-peers -stale', { '/v1/status/leader?stale': '' }],
+    [/^Nomad at \S+ has no leader/, 'nomad operator raft list-peers -stale', { '/v1/status/leader?stale': '' }],
     [/^Vault at \S+ names http:..v1:8200 /, 'vault operator raft list-peers', vault({})],
     [/is sealed/, 'vault operator unseal', vault({ sealed: true })],
     [/is sealed/, 'vault status', vault({ sealed: true, type: 'awskms' })],

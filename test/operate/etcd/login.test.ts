@@ -44,6 +44,6 @@ it('logs in later if there is no leader yet', async () => {
 it('says why members do not accept a password', async () => {
   await expect(loginWith(400).login.renew(undefined)).rejects.toMatchObject({
     code: 'not-permitted',
-    message: 'http://m1 does not log in root: etcdserver: it is tested.',
+    message: 'http://m1 rejected the login of root: etcdserver: it is tested.',
   });
 });

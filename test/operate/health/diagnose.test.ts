@@ -54,11 +54,11 @@ describe('a node that does not answer', () => {
   it('is started on its machine, if the cluster is not local', () => {
     const [problem] = problems(threeNodes({ 3: null }), { isLocal: false });
 
-    expect(problem?.suggestions).toEqual(['Start node3 again, or correct its address if it runs.']);
+    expect(problem?.suggestions).toEqual(['Start node3 again, or correct its address if it is running.']);
   });
 
   it.each([
-    ['silent', /^Check .* node3 whether the process is paused, short of CPU/],
+    ['silent', / node3, check whether the process is paused, short of CPU/],
     ['unreachable', /^Check the machine and the network of node3\.$/],
   ] as const)('is not restarted as long as it may run: %s', (type, next) => {
     const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: { type, reason: '' } });
@@ -200,7 +200,7 @@ describe('a node that does not answer', () => {
     expect(problems(threeNodes({ 1: { status: joint }, 2: { status: joint }, 3: null }))).toMatchObject([
       {
         code: 'change-stuck',
-        message: 'The membership change cannot finish: it waits for node3, which is down.',
+        message: 'The membership change is stuck waiting for node3, which is down.',
       },
     ]);
   });

@@ -37,7 +37,7 @@ it('so does a node that lacks more than clients wait for', () => {
   const alone = overviewOf(threeNodes({ ...behind, 3: null }));
   expect(alone).toMatchObject({ writes: 'refused', canWrite: false });
   expect(alone.problems.map(({ message }) => message)).toContainEqual(
-    expect.stringMatching(/^node2 is \d+ entries behind \(13 s\)\. Writes wait for it\.$/),
+    expect.stringMatching(/^node2 is \d+ entries behind \(13 s\)\. Writes are waiting for it\.$/),
   );
 
   expect(overviewOf(threeNodes({ 1: withLag(3_000) }))).toMatchObject({ toleratedFailures: 1 });

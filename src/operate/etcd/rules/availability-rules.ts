@@ -24,12 +24,12 @@ import { type EtcdRule, type EtcdRuleContext, pickCommandTarget, suggestReplacem
 import { hasNoPeerTraffic } from '../traffic.ts';
 
 const COMPARE_DATA_SUGGESTION =
-  'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from';
+  'raft status DIR DIR   # if no member comes back: compares copies of all data directories, and shows which to recover from';
 
 const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses too: --endpoints URL,URL';
 
 const STARTUP_WAIT_SUGGESTION =
-  'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.';
+  'After starting, etcd answers only once it can reach a quorum. Its log shows what prevents that, such as an expired peer certificate.';
 
 /** Reports members at whose address another cluster answers, and that their peers have lost. */
 export const findMembersInOtherClusters: EtcdRule = (observation, context) =>
@@ -56,7 +56,7 @@ export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults: results, 
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
   const ids = [...new Set(otherClusterResults.map(({ status }) => status?.clusterId))].join(', ');
-  const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
+  const message = `The addresses belong to different clusters: ${urls} to ${ids}, and the others to ${clusterId} (shown here).`;
   return [{ code: 'other-cluster', nodes: [], message, suggestions: ['Give the addresses of one cluster.'] }];
 };
 
@@ -172,12 +172,12 @@ function suggestMemberRestarts(
   const missing = members.filter((member) => !diagnosed.has(member));
   return [
     ...suggestForFailure(missing, ['silent'], (names) => [
-      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on the machine of ${names}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
+      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on the machine of ${names}: if STAT shows T, resume it with kill -CONT PID; otherwise check its log`,
     ]),
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
       formatStep(names, advice.start),
-      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # there, if it exits again: finds damage in its data directory`,
+      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # on that machine, if it exits again: checks its data directory for damage`,
     ]),
     ...suggestNetworkChecks(missing),
     ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name, advice) ?? []),
@@ -193,13 +193,13 @@ export const findPartitionedMembers: EtcdRule = (observation, { diagnosed }) => 
     (member) => !member.isLearner && !member.isLate && !diagnosed.has(member) && !servingVoters.includes(member),
   );
   if (partitioned.length === 0) return [];
-  const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
-  const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`;
+  const [is, does, it] = partitioned.length === 1 ? ['is', 'does', 'it'] : ['are', 'do', 'them'];
+  const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a hung disk has the same symptoms`;
   const isUnheardByPeers = partitioned.every(({ isConnected }) => isConnected === false);
   // If its peers do not hear from a member, it may still follow the leader: perhaps only its responses are lost.
   const message = isUnheardByPeers
-    ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
-    : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
+    ? `${formatNodeNames(partitioned)} ${is} running, but ${leader.name}, the leader, gets no answers from ${it}.`
+    : `${formatNodeNames(partitioned)} ${is} running, but ${does} not follow ${leader.name}, the leader.`;
   const suggestions = [...suggestTwoWayPeerTest(partitioned[0], leader), diskSuggestion];
   return [{ code: 'partition', nodes: partitioned, message, suggestions }];
 };
@@ -213,7 +213,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, et
   if (second === undefined && observation.running.some((member) => diagnosed.has(member))) return [];
   const unreachable = findMemberUnreachableByPeers(observation);
   if (unreachable !== undefined && !diagnosed.has(unreachable) && !disconnectedFollowers.includes(unreachable)) {
-    const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
+    const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, the election may fail too.`;
     const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
     const suggestions = [
       ...suggestPeerTest(first, unreachable),
@@ -223,8 +223,8 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, et
   }
   const message =
     second === undefined
-      ? `${first.name} receives no messages from another follower. If the leader fails, there may be no new one.`
-      : `${formatNodeNames(disconnectedFollowers)} receive no messages from each other. If the leader fails, there may be no new one.`;
+      ? `${first.name} receives no messages from another follower. If the leader fails, the election may fail too.`
+      : `${formatNodeNames(disconnectedFollowers)} receive no messages from each other. If the leader fails, the election may fail too.`;
   return [
     { code: 'partition', nodes: disconnectedFollowers, message, suggestions: suggestTwoWayPeerTest(first, second) },
   ];
@@ -252,15 +252,15 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
       isConnected === false || (knowsKeepAlives && hasNoPeerTraffic(pollResult.readings)),
   );
   if (runningVoters.length > 1 && areDisconnected) {
-    const message = `Writes are not possible: ${formatNodeNames(runningVoters)} run, but receive no messages from each other.`;
+    const message = `Writes are not possible: ${formatNodeNames(runningVoters)} are running, but receive no messages from each other.`;
     return [{ code: 'partition', nodes: runningVoters, message, suggestions: peerTests }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.
   const withStaleLeader = runningVoters.filter(({ reported }) => reported.hasLeader);
-  const message = 'No leader, although enough members run. Their answers do not show why.';
+  const message = 'No leader, although enough members are running. Their responses do not show why.';
   const suggestions = [
-    'Look again in a few seconds: an election may be in progress. If there is still no leader:',
-    `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: does the disk hang?`,
+    'Check again in a few seconds: an election may be in progress. If there is still no leader:',
+    `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: is the disk hung?`,
     ...peerTests,
   ];
   return [{ code: 'no-leader', nodes: [], message, suggestions }];
@@ -282,7 +282,7 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
     : ['', ''];
   return [
     `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,
-    `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
+    `If it does, the log of ${from.name} shows why they cannot connect, such as an expired certificate.`,
   ];
 }
 
@@ -291,8 +291,8 @@ export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
   removedResults.map(({ url }) => ({
     code: 'not-added',
     nodes: [],
-    message: `The member at ${url} was removed from the cluster, but still runs.`,
-    suggestions: ['Stop it, and move its data directory away.'],
+    message: `The member at ${url} was removed from the cluster, but is still running.`,
+    suggestions: ['Stop it, and move its data directory aside.'],
   }));
 
 /** Reports unresponsive addresses that are not in the member list, unless a member is down and so may own them. */
@@ -300,7 +300,7 @@ export const findUnlistedAddresses: EtcdRule = ({ unlistedResults, members }) =>
   (members.every(isMemberRunning) ? unlistedResults : []).map(({ url, failure }) => ({
     code: 'out-of-reach',
     nodes: [],
-    message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,
+    message: `${url} is not in the member list, and does not respond: ${failure?.reason}.`,
     suggestions: ['If its member was removed, take it out of the endpoints of all clients.'],
   }));
 

@@ -128,7 +128,7 @@ export const findDivergedData: EtcdRule = (observation, context) => {
   const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # finally: writes are accepted again`;
   const [member] = diverged;
   if (member === undefined || diverged.length > 1) {
-    const message = 'Reads and writes are refused: the data of the members differs.';
+    const message = 'Reads and writes are refused: the data differs between members.';
     const advice = 'Replace the member whose hash differs from that of the majority, then disarm the alarm:';
     const suggestions = [compareSuggestion, advice, disarmSuggestion];
     return [{ code: 'states-differ', nodes: diverged, message, suggestions }];

@@ -126,7 +126,7 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { diagnosed }) 
   if (message === undefined) return [];
   const suggestion =
     diagnosed.size > 0
-      ? `First solve the other problems: they may be the cause.`
+      ? `Fix the other problems first: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 };

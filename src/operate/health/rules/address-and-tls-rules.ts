@@ -48,14 +48,14 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
 }
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
-  'Was a backup restored on each machine? Restore it once, and copy each node its directory:',
+  'Was a backup restored on each machine? Restore it only once, and copy one directory to each node:',
   'raft snapshot restore --help',
 ];
 
 function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   return {
-    localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: sets its data aside, and copies that of the others`,
-    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: sets its data aside, and copies that of the others`,
+    localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
+    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: moves its data aside, and resyncs from the others`,
   };
 }
 
@@ -77,7 +77,7 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
   const movedFlagValue = moved.map(({ id, url }) => `${id}=${url}`).join();
   return moved.flatMap((node): readonly Finding[] => {
     const configuredUrl = getConfiguredUrl(node);
-    const addressText = `${node.name} runs at ${node.url}, but the others look for it at ${configuredUrl}`;
+    const addressText = `${node.name} is running at ${node.url}, but the others expect it at ${configuredUrl}`;
     if (leader !== null) {
       const correction = `raft config add ${node.id}=${node.url}`;
       if (!isCutOffFromLeader(node, leader)) return [];
@@ -102,7 +102,7 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
   return duplicateProcesses.map(({ node, url }) => ({
     code: 'node-copied',
     nodes: [node],
-    message: `Two processes run as ${node.name}: the members use the one at ${stripScheme(node.url)}, but another one runs at ${stripScheme(url)}.`,
+    message: `Two processes are running as ${node.name}: the members use the one at ${stripScheme(node.url)}, but there is another at ${stripScheme(url)}.`,
     suggestions: [`Stop the one at ${stripScheme(url)}, and do not start it again.`],
   }));
 }
@@ -182,7 +182,7 @@ export function findRejectedCertificates(
       return {
         code: 'certificate-refused',
         nodes: [node],
-        message: `${name} runs, but ${rejectedBy} cannot connect to it: ${reason}.`,
+        message: `${name} is running, but ${rejectedBy} cannot connect to it: ${reason}.`,
         suggestions: [suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy)],
       };
     });

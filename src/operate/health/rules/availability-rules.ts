@@ -42,8 +42,8 @@ const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
 
 /** Suggested if nodes have lost data. The command compares all logs: each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
-  localClusterArgs: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
-  fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
+  localClusterArgs: 'recover plan   # compares the data of all nodes, and shows how to restore quorum',
+  fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows how to restore quorum',
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
@@ -60,7 +60,7 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
   if (incompatible.length === 0) return [];
   const message =
     `${formatNodeNames(incompatible)} ${describeProbeFailure(incompatible)}, which cannot work with later ones. ` +
-    'This program cannot see whether the cluster accepts writes there.';
+    'It is unknown whether that release is accepting writes.';
   const nodeArguments = incompatible.map(({ name }) => name).join(' ');
   const suggestions: readonly Suggestion[] = [
     { localClusterArgs: `cluster stop ${nodeArguments}`, fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
@@ -105,7 +105,7 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
   // If the partitioned nodes are numerous enough for a quorum, they must also be cut off from each other.
   const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
   const groupsText =
-    largestGroup.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${largestGroup.length}`;
+    largestGroup.length === 1 ? 'cannot reach each other' : `are split into groups of at most ${largestGroup.length}`;
   const partitionText = isSplitIntoManyGroups
     ? `${formatNodeNames([...largestGroup, ...partitioned])} ${groupsText}`
     : `${formatNodeNames(blockedSenders)} cannot reach ${formatNodeNames(blockedTargets)}`;
@@ -136,7 +136,7 @@ export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: rea
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
-  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: answers within a second?`;
+  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: does it answer within a second?`;
 }
 
 /** Reports a membership change (§6) that is waiting for unresponsive nodes. */
@@ -145,7 +145,7 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
   const { waitsFor } = leader.status.configuration;
   const missing = nodes.filter(({ id, report }) => id !== null && waitsFor.includes(id) && report === null);
   if (missing.length === 0) return [];
-  const message = `The membership change cannot finish: it waits for ${formatNodeNames(missing)}, which ${describeProbeFailure(missing)}.`;
+  const message = `The membership change is stuck waiting for ${formatNodeNames(missing)}, which ${describeProbeFailure(missing)}.`;
   return [{ code: 'change-stuck', nodes: missing, message, suggestions: suggestRestarts(missing) }];
 }
 
@@ -191,7 +191,7 @@ export function findPartitionedFollowers(
   const leaderProbe = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.response;
   const reasonSuffix =
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
-  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
+  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'is' : 'are'} running, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
   const dnsSuggestion = `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`;
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
@@ -273,7 +273,7 @@ export function findUnresponsiveLeader(
     'It is unknown whether clients can write; those that are already connected to it may.';
   const checkSuggestion =
     node.state === 'silent'
-      ? `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`
+      ? `Check the machine of ${node.name}: the node may have reached its open file limit (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other));
   const suggestions = ['raft leader transfer', checkSuggestion];
@@ -301,9 +301,9 @@ export function findMajorityOutOfReach(
   const unreachable = listUnreachableMajority(observation);
   if (unreachable.every((node) => diagnosed.has(node))) return [];
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
-  const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
+  const message = `${describeMissingNodes(unreachable)}. If they are running and can reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
-  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`;
+  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: is it running?`;
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 
@@ -320,7 +320,7 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
     .map((node) => ({
       code: 'not-added',
       nodes: [node],
-      message: `${node.name} runs, but has not been added to the cluster.`,
+      message: `${node.name} is running, but has not been added to the cluster.`,
       suggestions: [`raft config add ${node.report.status.id}=${node.url}${serverFlag}`],
     }));
 }

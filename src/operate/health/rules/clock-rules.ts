@@ -18,7 +18,7 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
   if (outliers.length === 0) return [];
   const hasMajority = 2 * largestGroup.length > nodesWithClock.length;
   const affected = hasMajority ? outliers : nodesWithClock;
-  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(nodesWithClock)}. Certificates, tokens and the times in logs depend on it.`;
+  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(nodesWithClock)}. Certificates, tokens and log timestamps depend on accurate clocks.`;
   return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
@@ -34,7 +34,7 @@ export function findClocksRejectingCertificates({ atMs, nodes }: Observation): r
     // Do not blame the node's clock if, by this host's clock, the certificate is invalid too or expires within a day.
     if (isClockAhead ? atMs > roundedLimitMs - DAY_MS : atMs < roundedLimitMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
-    const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'since'];
+    const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'from'];
     const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;
     return [{ code: 'clock-differs', nodes: [node], message, suggestions: [suggestClockCheck([node])] }];
   });

@@ -33,7 +33,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
     `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
     {
       localClusterArgs: 'recover plan',
-      fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
+      fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories, even of former members',
     },
     `If the cluster was bootstrapped again on purpose, leave the data of ${witnesses} out of the plan.`,
   ];
@@ -79,7 +79,7 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   if (nodesWithoutLog.length === 0) return [];
   const [log, was, its, stops] =
     nodesWithoutLog.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
-  const message = `The ${log} of ${formatNodeNames(nodesWithoutLog)} ${was} deleted or replaced while ${nodesWithoutLog.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
+  const message = `The ${log} of ${formatNodeNames(nodesWithoutLog)} ${was} deleted or replaced while ${nodesWithoutLog.length === 1 ? 'it was' : 'they were'} running. ${its} data will be lost when ${stops}.`;
   const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
   const members = membershipSource?.members ?? [];
   // Without a majority of intact logs, the nodes that are down are needed too.
@@ -107,7 +107,7 @@ function suggestRestartToCopyLog(
     fallbackText:
       nodesWithoutLog.length === 1
         ? `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}: it copies the log from the others.`
-        : `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}, one after the other: each copies the log from the others.`,
+        : `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}, one at a time: each copies the log from the others.`,
   };
 }
 

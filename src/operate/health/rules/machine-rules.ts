@@ -17,7 +17,7 @@ export function findMismatchedMachines(
   if (machines.every((one) => machines.every((other) => canMachinesMix(one, other)))) return [];
   const nodes = members.filter((node) => getMachine(node) !== observation.membershipSource?.machine);
   const message = `The members run different state machines: ${describeMachines(members)}.`;
-  const suggestion = 'Remove the nodes with the wrong machine, and add new ones with the right one.';
+  const suggestion = 'Remove the nodes with the wrong state machine, and add new ones with the right one.';
   return [{ code: 'machines-differ', nodes, message, suggestions: [suggestion] }];
 }
 
@@ -29,7 +29,7 @@ export function findUnnamedMachines(observation: Observation): readonly Finding[
   const nodes = members.filter((node) => getMachine(node) === UNNAMED_MACHINE);
   if (nodes.length === 0 || nodes.length === members.length) return [];
   const message = `The members may run different state machines: ${describeMachines(members)}.`;
-  const suggestion = `Check that the program of ${formatNodeNames(nodes)} passes the same machine to createServer.`;
+  const suggestion = `Check that the program of ${formatNodeNames(nodes)} passes the same state machine to createServer.`;
   return [{ code: 'machine-unnamed', nodes, message, suggestions: [suggestion] }];
 }
 

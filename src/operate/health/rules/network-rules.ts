@@ -80,14 +80,14 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
 }
 
 function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
-  if (worksInReverse === false) return `${from.name} and ${to.name} do not reach each other within a second`;
-  const reverseNote = worksInReverse === true ? `, although ${to.name} reaches ${from.name}` : '';
-  return `${from.name} does not reach ${to.name} within a second${reverseNote}`;
+  if (worksInReverse === false) return `${from.name} and ${to.name} cannot reach each other within a second`;
+  const reverseNote = worksInReverse === true ? `, although ${to.name} can reach ${from.name}` : '';
+  return `${from.name} cannot reach ${to.name} within a second${reverseNote}`;
 }
 
 function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
   const reverseNote = worksInReverse === false ? `, and that of ${to.name} to ${stripScheme(from.url)}` : '';
-  return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`;
+  return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and packet loss.`;
 }
 
 /** Reports latency so high that a few late messages cause an election. `diagnosed`: nodes already reported. */
@@ -98,10 +98,10 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
   if (slowest === undefined) return [];
   const { from, to, roundTripMs, timeoutMs } = slowest;
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
-  const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are lost.`;
+  const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are being dropped.`;
   const suggestions = [
-    `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
-    `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
+    `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows latency and packet loss`,
+    `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one at a time.`,
   ];
   // Without a leader, list no node: `findMissingLeader` reports nothing if an earlier finding lists a node.
   return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];

@@ -28,9 +28,9 @@ const WATCH_CPU_MIN = 0.2;
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
   if (full.length === 0) return [];
-  const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
+  const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, only deletes can succeed.`;
   const suggestions = [
-    `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
+    `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys before the disk is completely full: raft kv delete KEY`,
   ];
   return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
@@ -85,7 +85,7 @@ export function findOverload({ leader, nodes }: Observation, diagnosed: Readonly
   if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `The cluster is overloaded: ${proposals} commands wait on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
+  const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
   const suggestion = 'Send fewer commands at a time, or combine several changes in one.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
@@ -129,7 +129,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
       return reportBehind(message, suggestConnectionTest(leaderNodes, [node]));
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
-      const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
+      const writesNote = hasWriteQuorum(observation) ? '' : ' Writes are waiting for it.';
       const message = `${node.name} is ${pluralize(missingEntries, 'entry', 'entries')} behind (${Math.round(lagMs / 1000)} s).${writesNote}`;
       return reportBehind(message, 'Check again: if the gap has grown, its network or disk is too slow for the load.');
     }

@@ -76,10 +76,10 @@ describe('a node that this machine does not reach', () => {
     const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: refusal });
 
     expect(problems(answers, { peerProbes: [seen('3', refusal)] })).toEqual([
-      ['certificate-refused', 'node3 runs, but node1 cannot connect to it: its certificate has expired.'],
+      ['certificate-refused', 'node3 is running, but node1 cannot connect to it: its certificate has expired.'],
     ]);
     expect(problems(answers)).toEqual([
-      ['certificate-refused', 'node3 runs, but this machine cannot connect to it: its certificate has expired.'],
+      ['certificate-refused', 'node3 is running, but this machine cannot connect to it: its certificate has expired.'],
     ]);
   });
 
@@ -99,7 +99,7 @@ describe('a node that this machine does not reach', () => {
     });
 
     expect(found.find(({ code }) => code === 'certificate-refused')).toMatchObject({
-      message: expect.stringMatching(/^node3 runs, but node1 cannot connect to it: /),
+      message: expect.stringMatching(/^node3 is running, but node1 cannot connect to it: /),
       suggestions: [expect.stringMatching(/^raft tls show FILE .*they need the same authority$/)],
     });
   });
@@ -250,7 +250,7 @@ it('a member that runs elsewhere and follows the leader, which does not hear it,
   const observation = buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0);
 
   expect(problems(answers, { peerProbes })).toEqual([
-    ['node-moved', 'node2 runs at http://new-2, but the others look for it at http://node-2.'],
+    ['node-moved', 'node2 is running at http://new-2, but the others expect it at http://node-2.'],
   ]);
   expect(buildOverview(observation, { isLocal: false }).toleratedFailures).toBe(0);
 });
@@ -264,7 +264,7 @@ it('a member that runs elsewhere is named with the flag that makes the others be
 
   expect(problems(answers, { peerProbes })[0]).toEqual([
     'node-moved',
-    'node2 runs at http://new-2, but the others look for it at http://node-2, and do not vote for it.',
+    'node2 is running at http://new-2, but the others expect it at http://node-2, and do not vote for it.',
   ]);
   // Two nodes that were started with each other's address.
   const swapped = [seen('2', third?.response ?? UNRESOLVED)];
@@ -364,7 +364,8 @@ describe('two processes with one id', () => {
       problems: [
         {
           code: 'node-copied',
-          message: 'Two processes run as node3: the members use the one at new-3, but another one runs at node-3.',
+          message:
+            'Two processes are running as node3: the members use the one at new-3, but there is another at node-3.',
           suggestions: ['Stop the one at node-3, and do not start it again.'],
         },
       ],

@@ -87,7 +87,7 @@ it('a clock that is years behind is named, not the certificate that it takes for
     );
   };
   expect(problemsAt(issuedMs + 60_000)).toEqual([
-    'The clock of node-2 is far behind: it refuses a certificate that is valid since 2026-12-24.',
+    'The clock of node-2 is far behind: it refuses a certificate that is valid from 2026-12-24.',
   ]);
   // The clock of the authority may have been ahead.
   expect(problemsAt(issuedMs - 60_000).join()).toContain('is not valid before');

@@ -61,10 +61,10 @@ describe('two followers that do not reach each other', () => {
           code: 'partition',
           nodes: ['node2', 'node3'],
           message:
-            'node2 and node3 do not reach each other within a second. If node1, the leader, fails, the others may not be able to elect another one.',
+            'node2 and node3 cannot reach each other within a second. If node1, the leader, fails, the others may not be able to elect another one.',
           suggestions: [
-            'curl -m 2 http://node-3/raft/id   # on the machine of node2: answers within a second?',
-            'Let the machine of node2 connect to node-3:7600, and that of node3 to node-2:7600: check firewalls, routes and lost packets.',
+            'curl -m 2 http://node-3/raft/id   # on the machine of node2: does it answer within a second?',
+            'Let the machine of node2 connect to node-3:7600, and that of node3 to node-2:7600: check firewalls, routes and packet loss.',
           ],
         },
       ],
@@ -87,15 +87,15 @@ it('a link that is broken in one direction is named with it, and the other one i
   expect(problems).toMatchObject([
     {
       code: 'partition',
-      message: 'node2 does not reach node3 within a second, although node3 reaches node2.',
+      message: 'node2 cannot reach node3 within a second, although node3 can reach node2.',
     },
   ]);
   expect(mistrusted).toMatchObject({
     toleratedFailures: 0,
-    problems: [{ message: expect.stringMatching(/although node3 reaches node2\. If node1, the leader, fails/) }],
+    problems: [{ message: expect.stringMatching(/although node3 can reach node2\. If node1, the leader, fails/) }],
   });
   expect(overviewOf({ 3: { 1: CUT } }).problems).toMatchObject([
-    { message: 'node3 does not reach node1 within a second, although node1 reaches node3.' },
+    { message: 'node3 cannot reach node1 within a second, although node1 can reach node3.' },
   ]);
 });
 

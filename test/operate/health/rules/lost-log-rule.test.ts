@@ -25,7 +25,8 @@ describe('a node whose log was deleted', () => {
         {
           code: 'log-lost',
           nodes: ['node2'],
-          message: 'The log of node2 was deleted or replaced while it runs. Its data is lost when it stops.',
+          message:
+            'The log of node2 was deleted or replaced while it was running. Its data will be lost when it stops.',
           suggestions: ['raft cluster stop node2 && raft cluster start node2   # copies the log from the others'],
         },
       ],
@@ -41,7 +42,7 @@ describe('a node whose log was deleted', () => {
           code: 'log-lost',
           nodes: ['node1', 'node3'],
           message:
-            'The logs of node1 and node3 were deleted or replaced while they run. Their data is lost when they stop.',
+            'The logs of node1 and node3 were deleted or replaced while they were running. Their data will be lost when they stop.',
           suggestions: [
             'raft snapshot save backup.snapshot   # before you stop any of them',
             'Then start a new cluster from the backup: raft snapshot restore --help',

@@ -31,7 +31,7 @@ it('different commands are an upgrade in progress, not a problem', () => {
   const overview = observe(newer, { machine: 'queue', commands: ['add'] });
   expect(overview.problems).toEqual([]);
   expect(isUpgrading(overview)).toBe(true);
-  expect(describeUpgrade(overview)[0]).toContain('Commands that are missing: clear on node3.');
+  expect(describeUpgrade(overview)[0]).toContain('Missing commands: clear on node3.');
   expect(isUpgrading(observe(newer, newer))).toBe(false);
   expect(isUpgrading(observe(newer, null))).toBe(false);
 });

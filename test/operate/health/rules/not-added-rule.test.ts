@@ -27,7 +27,7 @@ describe('a node that runs but was never added', () => {
       {
         code: 'not-added',
         nodes: ['node9'],
-        message: 'node9 runs, but has not been added to the cluster.',
+        message: 'node9 is running, but has not been added to the cluster.',
         suggestions: ['raft config add 9=http://node-9'],
       },
     ]);

@@ -36,7 +36,7 @@ describe('a leader that does not answer', () => {
             'node1, the leader, accepts connections, but does not answer. The others still follow it. It is unknown whether clients can write; those that are already connected to it may.',
           suggestions: [
             'raft leader transfer',
-            expect.stringContaining('open files'),
+            expect.stringContaining('open file limit'),
             'If neither helps, restart node1: the others then elect another leader.',
           ],
         },
@@ -64,7 +64,7 @@ describe('a leader that does not answer', () => {
     const expired = overviewOf({ type: 'forbidden', reason: 'its certificate has expired' });
     expect(expired).toMatchObject({ leader: '1', writes: 'unknown' });
     expect(expired.problems.map(({ message }) => message)).toEqual([
-      'node1, the leader, runs, but this machine cannot connect to it: its certificate has expired.',
+      'node1, the leader, is running, but this machine cannot connect to it: its certificate has expired.',
     ]);
   });
 
