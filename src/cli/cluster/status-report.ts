@@ -19,7 +19,7 @@ import { alignRight, type Column, renderTable } from '../io/table.ts';
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
   { title: 'role' },
-  { title: 'membership' },
+  { title: 'member' },
   ...alignRight('term', 'last', 'commit', 'applied', 'lag'),
   { title: 'address' },
 ];
