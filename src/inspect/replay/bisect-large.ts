@@ -11,7 +11,7 @@ import type { ReplaySource } from './log-replay.ts';
 
 type Condition = Parameters<typeof bisectLog>[1];
 
-const NAME_FEWER_KEYS = 'Let the condition read fewer values: name the keys, or a longer prefix of them.';
+const NAME_FEWER_KEYS = 'Make the condition read fewer values: use exact keys, or a longer prefix.';
 
 /** Ends a search in which the condition has read a value that is only a fingerprint. */
 class MissingValueError extends Error {}
@@ -54,6 +54,7 @@ export async function bisectLargeLog(
   }
 }
 
+/** Once the condition has read a fingerprint, its result or its error is meaningless, and is dropped. */
 function watchValues(condition: Condition, hasValue: (key: string) => boolean): Condition {
   let watchedState: ReadonlyMap<string, string> | undefined;
   let missingKey: string | undefined;
@@ -68,11 +69,12 @@ function watchValues(condition: Condition, hasValue: (key: string) => boolean): 
       watchedState = state;
     }
     try {
-      return condition.evaluate(variables);
-    } finally {
-      // biome-ignore lint/correctness/noUnsafeFinally: a fingerprint makes the result or the error meaningless.
-      if (missingKey !== undefined) throw new MissingValueError(missingKey);
+      const result = condition.evaluate(variables);
+      if (missingKey === undefined) return result;
+    } catch (error) {
+      if (missingKey === undefined) throw error;
     }
+    throw new MissingValueError(missingKey);
   };
   return { evaluate, stringLiterals: condition.stringLiterals };
 }

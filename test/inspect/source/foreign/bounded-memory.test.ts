@@ -112,4 +112,17 @@ describe('the bisection of a large etcd', () => {
     expect(result).toEqual(await bisectLog(source, condition));
     expect((replay.mock.lastCall?.[0] as ChangeHistoryRequest | undefined)?.needsValue?.('other')).toBe(readsAllValues);
   });
+
+  it('reports the error that a condition throws for the real value, not for its fingerprint', async () => {
+    const [{ key } = { key: '' }] = longValues;
+    const evaluate: Parameters<typeof bisectLog>[1]['evaluate'] = ({ state }) => {
+      const value = state.get(key);
+      if (value === undefined) return false;
+      throw new Error(`read ${value.length} characters`);
+    };
+    const condition = { evaluate, stringLiterals: [] };
+    const source = createLogSource(backup);
+    const expected: unknown = await bisectLog(source, condition).catch((error: unknown) => error);
+    await expect(bisectLargeLog(source, condition, {})).rejects.toEqual(expected);
+  });
 });
