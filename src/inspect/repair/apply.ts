@@ -75,7 +75,7 @@ function createRepairFailedError({ path, segments }: LogLocation, cause: unknown
             'Then run the repair again.',
           ]
         : []),
-      'All original files are kept, under their names or as FILE.damaged-N.',
+      'All original files are kept, under their own names or as FILE.damaged-N.',
     ],
     cause,
   });

@@ -74,7 +74,7 @@ export async function planRepair(survey: LogSurvey, donor: Donor | undefined): P
   if (survey.hasNoEntries) return refuse('It has no valid entries.');
   if (survey.hasStoppedEarly) return refuse('It is damaged in too many places.');
   if (repeatedIndex !== undefined)
-    return refuse(`It jumps back to index ${repeatedIndex}, and nothing shows which entries are valid from there on.`);
+    return refuse(`It jumps back to index ${repeatedIndex}, so it is unclear which entries are valid after that.`);
   return await new RepairPlanner(survey, donor).plan();
 }
 
@@ -101,7 +101,7 @@ class RepairPlanner {
     if (donorRepeatedIndex !== undefined)
       return refuse(`The other log jumps back to index ${donorRepeatedIndex}, so it is damaged too.`);
     if (this.#repairedLastIndex < committedIndex) {
-      const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
+      const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be truncated.`;
       return refuse(why, this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : []);
     }
     const lastLostIndex = this.#abstainThrough;

@@ -33,14 +33,14 @@ export function captureMachineState(replay: Replay, index: bigint): MachineState
   } catch (error) {
     const message = `The state after index ${index} cannot be shown as JSON. ${getErrorMessage(error)}`;
     throw new RaftError('unsupported', message, {
-      suggestions: ['raft log bisect --help   # can still test its parts'],
+      suggestions: ['raft log bisect --help   # can still test conditions on it'],
     });
   }
 }
 
 export function renderMachineState(content: MachineState): readonly string[] {
   if ('state' in content) return formatJson(content.state).split('\n').map(escapeControlCharacters);
-  const hashText = content.hash === null ? 'This one has no hash either.' : `The hash of this one is ${content.hash}.`;
+  const hashText = content.hash === null ? 'It has no state hash either.' : `Its state hash is ${content.hash}.`;
   return ['Only a machine from defineMachine has a readable state.', hashText];
 }
 

@@ -252,7 +252,7 @@ export async function* replayItems(
     if (frame.index !== expectedIndex || frame.index > BigInt(INDEX_MAX))
       throw createDamagedLogError(location, expectedIndex, `the next entry has index ${frame.index}`);
     if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
-      throw createDamagedLogError(location, expectedIndex, `its term ${frame.term} is over the limit of a node`);
+      throw createDamagedLogError(location, expectedIndex, `its term ${frame.term} is higher than a node supports`);
     const effect = replay.apply(frame);
     progress?.(segmentItem);
     yield { segmentItem, frame, effect };

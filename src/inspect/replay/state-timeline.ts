@@ -217,7 +217,7 @@ function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayS
   if (run.keyState.estimatedBytes <= INSPECTOR_STATE_BYTES_MAX) return;
   throw new RaftError(
     'too-large',
-    `The state after index ${frame.index} takes more than ${INSPECTOR_STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,
+    `The state after index ${frame.index} is larger than ${INSPECTOR_STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,
   );
 }
 

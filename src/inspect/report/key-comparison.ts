@@ -93,7 +93,7 @@ async function findCommonMoment(a: Side, b: Side, note: Note): Promise<Omit<Mome
   if (revision === ahead.revision) return { revision };
   const lag = `${slow} is ${pluralize(ahead.revision - revision, 'revision')} behind ${fast}`;
   if (behind.index >= ahead.index) {
-    note(`${lag}, although it has applied as many entries. This is not lag.`);
+    note(`${lag}, although it has applied as many entries. Replication lag does not explain this.`);
     return undefined;
   }
   note(`${lag}. Comparing at revision ${revision}, the newest that both have. To see what changed since:`);

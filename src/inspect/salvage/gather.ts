@@ -144,7 +144,7 @@ function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: reado
 }
 
 function createOtherHistoryError(one: string | undefined, other: string | undefined): RaftError {
-  return createUsageError(`${one} and ${other} are from different clusters, or from both sides of a restore.`, [
+  return createUsageError(`${one} and ${other} are from different clusters, or from before and after a restore.`, [
     'Salvage them separately.',
   ]);
 }

@@ -15,7 +15,7 @@ export async function throwIfDifferentPrograms(locations: readonly LogLocation[]
     if (mismatchedLog !== undefined)
       throw new RaftError(
         'usage',
-        `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is one of ${getOriginName(origin)}.`,
+        `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is a log of ${getOriginName(origin)}.`,
         { suggestions: ['Use logs from the same cluster.'] },
       );
     seen.push({ path, origin });
@@ -42,7 +42,7 @@ export async function throwIfDifferentClusters(locations: readonly LogLocation[]
     if (clusterId === first.clusterId) continue;
     throw new RaftError(
       'configuration',
-      `${first.path} belongs to cluster ${first.clusterId}, but ${path} to cluster ${clusterId}.`,
+      `${first.path} belongs to cluster ${first.clusterId}, but ${path} belongs to cluster ${clusterId}.`,
       { suggestions: ['Use logs from the same cluster.'] },
     );
   }
@@ -56,7 +56,7 @@ export async function requireSameCluster(target: LogLocation, donor: LogLocation
   await throwIfDifferentClusters([target, donor]);
   if ((await createLogSource(target).readClusterId()) === undefined) return;
   if ((await createLogSource(donor).readClusterId()) !== undefined) return;
-  throw new RaftError('configuration', `Nothing shows that ${donor.path} belongs to the same cluster.`, {
-    suggestions: ['Use the data directory of the other node, or a copy of all of it: --from DIRECTORY'],
+  throw new RaftError('configuration', `Cannot confirm that ${donor.path} belongs to the same cluster.`, {
+    suggestions: ['Use the data directory of the other node, or a complete copy of it: --from DIRECTORY'],
   });
 }

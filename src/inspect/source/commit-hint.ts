@@ -51,7 +51,7 @@ export async function throwIfLogLost(path: string): Promise<void> {
 export function escalateTornTail(problem: Problem, commitHint: bigint): Problem {
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > commitHint) return problem;
-  const reason = `entries up to ${commitHint} are committed and must not be cut`;
+  const reason = `entries up to ${commitHint} are committed and must not be truncated`;
   return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 

@@ -32,7 +32,7 @@ export async function requireLogMachine(location: LogLocation, name = 'kv', snap
       'The commands state, bisect and inspect take this flag; blame is only for the key-value store.',
     ]);
   throw new WrongMachineError(`${problem}, not of ${describeMachine(name)}.`, [
-    isBuiltInName(writer) ? `Use --machine ${writer}.` : 'Give --machine the file of the machine that wrote the log.',
+    isBuiltInName(writer) ? `Use --machine ${writer}.` : 'Pass the machine that wrote the log: --machine FILE',
   ]);
 }
 

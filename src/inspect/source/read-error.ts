@@ -9,5 +9,5 @@ export function createUnreadableLogError(path: string, cause: unknown): RaftErro
 function suggestFix(path: string, cause: unknown): string {
   if (isNotFoundError(cause))
     return 'Use a log file, a data directory, or the name of a node. Use --dir if its cluster is in another directory.';
-  return isPermissionError(cause) ? 'Run the command as the user of the node.' : `Check the disk of ${path}.`;
+  return isPermissionError(cause) ? 'Run the command as the user that runs the node.' : `Check the disk of ${path}.`;
 }

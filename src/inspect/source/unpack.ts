@@ -47,7 +47,7 @@ const UNREAD_FORMATS: readonly (readonly [pattern: RegExp, description: string, 
   [/^BZh\d1AY&SY/, 'compressed with bzip2', 'bzip2 -dc FILE | raft log verify -'],
   [/^\x04\x22\x4d\x18/, 'compressed with lz4', 'lz4 -dc FILE | raft log verify -'],
   [/^(age-encryption\.org\/|Salted__|-----BEGIN (PGP MESSAGE|AGE))/, 'encrypted', 'Decrypt it first.'],
-  [HASHICORP_TAR_PATTERN, 'a backup of Consul, Nomad or Vault without its gzip', 'gzip -c FILE | raft log verify -'],
+  [HASHICORP_TAR_PATTERN, 'a decompressed backup of Consul, Nomad or Vault', 'gzip -c FILE | raft log verify -'],
   [/^.{257}ustar[\0 ]{1,2}[\0\d]/s, 'a tar archive', 'Unpack it first. This lists its files: tar -tf FILE'],
 ];
 
@@ -109,7 +109,7 @@ async function* unzip(path: string, name: string): AsyncGenerator<Buffer> {
       if (!/\/$|^__MACOSX\//.test(String(entry.fileName))) files.push(entry);
     const [file] = files;
     if (file === undefined || files.length > 1 || !file.canDecodeFileData())
-      throw new RaftError('unsupported', `${name} is a zip archive, but not of one file that raft can unpack.`, {
+      throw new RaftError('unsupported', `${name} is not a single-file zip archive that raft can unpack.`, {
         suggestions: [`Unpack it first. This lists its files: unzip -l ${quoteShellArg(name)}`],
       });
     let checksum = 0;

@@ -56,7 +56,7 @@ export function formatAssumption({ assumption }: Pick<ForeignChange, 'assumption
   return assumption === undefined ? '' : `if ${assumption}`;
 }
 
-export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition is about entries that are missing';
+export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition depends on missing entries';
 
 /** The effect of an entry, with its time and sender if the entry reveals them. */
 export interface ForeignEffect {

@@ -68,7 +68,7 @@ export async function readDeletions(
   const hasGaps = startIndex > 0n || indexesAfterGaps.length > 0;
   return {
     ...tracker.finish(),
-    note: note || (hasGaps ? 'The log lacks entries, so deletions may be missing.' : undefined),
+    note: note || (hasGaps ? 'The log is incomplete, so some deletions may be missing.' : undefined),
   };
 }
 

@@ -6,7 +6,7 @@ export const REMARKS = {
   'owned-by-operator':
     'Left out: %.\nAn operator controlled them, and may not recreate them. If one stays missing, name it.',
   finished: 'Left out: %.\nThey had finished. To run one again, name it.',
-  'possibly-finished': 'Left out: %.\nThey may have finished in a gap of the history. To run one again, name it.',
+  'possibly-finished': 'Left out: %.\nThey may have finished during a gap in the history. To run one again, name it.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
   'deleted-earlier': 'Left out: %.\nThey were deleted earlier. To write them too, add --since TIME.',
   'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
@@ -18,7 +18,7 @@ export const REMARKS = {
   'storage-deleted':
     'Left out: %.\nTheir reclaim policy was Delete. If the storage of one still exists, name it.\nApply it before its claim.',
   'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
-  'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file name these.',
+  'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
   'status-removed':
     'Without status: %.\nIf an operator needs the old one, read it from before the deletion (--json shows the keys):\nraft log state DATA --at TIME --prefix KEY --format yaml',
@@ -36,10 +36,10 @@ export type Remark = keyof typeof REMARKS;
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */
 export const GENERAL_REMARKS = {
   kubectl: {
-    'namespaces serviceaccounts': 'Service accounts get new uids, so old tokens stay invalid. Give clients new ones.',
+    'namespaces serviceaccounts': 'Service accounts get new UIDs, so old tokens stay invalid. Give clients new ones.',
     persistentvolumes: 'If the claim of a volume is in another file, apply the volume first.',
     persistentvolumeclaims:
-      'etcd does not have the data in volumes. Unless a volume was retained, restore it from a backup of the storage.',
+      'etcd does not store the contents of volumes. Unless a volume was retained, restore it from a backup of the storage.',
   },
   etcdctl: [
     'All keys get new revisions, and no leases.',

@@ -35,7 +35,7 @@ export async function readSelected(source: ReplaySource, request: UndeleteReques
 function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
   const { names, namespace, prefix = '', since, until } = request;
   if ((since ?? until) !== undefined && !times.hasHints)
-    throw createUsageError('Nothing in this data shows when keys were deleted.', ['Omit --since and --until.']);
+    throw createUsageError('This data does not show when keys were deleted.', ['Omit --since and --until.']);
   const range = times.findIndexRange(since?.getTime() ?? 0, until?.getTime() ?? Number.POSITIVE_INFINITY);
   return deletions.filter((deletion) => {
     const { key, object } = deletion;

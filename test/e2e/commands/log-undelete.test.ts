@@ -44,7 +44,7 @@ it('writes a namespace as it was before its deletion began, in an order that wor
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(stdout).toContain('Left out: job shop/migrate.');
   expect(stdout).not.toMatch(/^Left out: .*(?:pod|replicaset) /m);
-  expect(stdout).toMatch(/old tokens.*\n.*data in volumes/);
+  expect(stdout).toMatch(/old tokens.*\n.*contents of volumes/);
   expect(stdout).toMatch(/kubectl patch pv pv-db .*\n {2}kubectl apply /);
 });
 

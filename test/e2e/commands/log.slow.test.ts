@@ -138,7 +138,7 @@ describe('raft log diff of etcd', () => {
       code: 0,
       stdout: expect.stringContaining('/kubernetes --force-new-cluster'),
     });
-    expect(two).toMatchObject({ code: 2, stderr: expect.stringContaining('is one of Consul') });
+    expect(two).toMatchObject({ code: 2, stderr: expect.stringContaining('is a log of Consul') });
   });
 });
 

@@ -209,7 +209,7 @@ describe('a repair of a data directory', () => {
     const plan = await planFor(await node.locate());
     expect(plan).toMatchObject({
       verdict: 'refused',
-      refusal: expect.stringMatching(/up to 15 are committed and must not be cut\.$/),
+      refusal: expect.stringMatching(/up to 15 are committed and must not be truncated\.$/),
       suggestions: [expect.stringContaining(`raft log repair ${node.path} --from NODE`), suggestNodeRejoin(node.path)],
     });
     const other = await locateLog(await dir.write('other.log', frames(1, 10)));
@@ -353,7 +353,7 @@ describe('a log that goes back to an earlier index', () => {
     for (const donor of [undefined, other]) {
       expect(await planFor(await node.locate(), donor)).toMatchObject({
         verdict: 'refused',
-        refusal: 'It jumps back to index 10, and nothing shows which entries are valid from there on.',
+        refusal: 'It jumps back to index 10, so it is unclear which entries are valid after that.',
         suggestions: [suggestNodeRejoin(node.path)],
       });
     }
@@ -390,7 +390,7 @@ describe('a log of another cluster', () => {
     const log = await dataDirectory(dir, 'x', 'a');
     await expect(requireSameCluster(log, await dataDirectory(dir, 'y', 'b'))).rejects.toMatchObject({
       code: 'configuration',
-      message: expect.stringMatching(/x belongs to cluster a, but .*y to cluster b/),
+      message: expect.stringMatching(/x belongs to cluster a, but .*y belongs to cluster b/),
     });
     const bare = await locateLog(await dir.write('bare.log', frames(1, 30)));
     await expect(requireSameCluster(log, bare)).rejects.toMatchObject({ code: 'configuration' });

@@ -13,7 +13,7 @@ it.each([
 ])('logs of %s and %s are not compared', async (one, other, names) => {
   await expect(throwIfDifferentPrograms(await locate(names))).rejects.toMatchObject({
     code: 'usage',
-    message: expect.stringMatching(new RegExp(`is a log of ${one}, but .* is one of ${other}\\.$`)),
+    message: expect.stringMatching(new RegExp(`is a log of ${one}, but .* is a log of ${other}\\.$`)),
   });
 });
 

@@ -49,7 +49,7 @@ describe('unpacking', () => {
   it.each([
     ['compressed with zstd', Buffer.from('28b52ffd0458', 'hex')],
     ['encrypted', Buffer.from('age-encryption.org/v1\n')],
-    ['a backup of Consul, Nomad or Vault without its gzip', gunzipSync(NOMAD)],
+    ['a decompressed backup of Consul, Nomad or Vault', gunzipSync(NOMAD)],
     ['a tar archive', gzipSync(flipByte(gunzipSync(NOMAD), 0))],
   ])('names a file that is %s', async (description, bytes) => {
     await expect(unpackFile(save(bytes), 'NAME')).rejects.toMatchObject({

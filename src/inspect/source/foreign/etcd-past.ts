@@ -264,7 +264,7 @@ function isSameCluster(one: PastFile, other: PastFile): boolean {
 function createOtherHistoryError(backup: string, other: string): RaftError {
   return new RaftError(
     'usage',
-    `${backup} and ${other} are from different clusters, or from both sides of a restore.`,
+    `${backup} and ${other} are from different clusters, or from before and after a restore.`,
     {
       suggestions: [`Read the backup alone: raft log state ${quoteShellArg(backup)}`],
     },

@@ -85,9 +85,9 @@ async function isEtcdWithoutBuckets(path: string): Promise<boolean> {
 async function checkOtherBoltFile(path: string, name: string, buckets: readonly string[]): Promise<StateFileCheck> {
   if (await runFileParser(path, isTreeIntact)) {
     const content = buckets.length === 0 ? 'It has no buckets' : `Its buckets: ${buckets.slice(0, 8).join(', ')}`;
-    const message = `${name} is a bbolt database whose pages are intact, but it is neither a Raft log nor a state.`;
+    const message = `${name} is a bbolt database whose pages are intact, but it is neither a Raft log nor a state database.`;
     throw new RaftError('unsupported', `${message} ${content}.`, {
-      suggestions: ['Give the data directory of a server, or a backup.'],
+      suggestions: ['Pass the data directory of a server, or a backup.'],
     });
   }
   const problems = ['its buckets are damaged, so the program that wrote it is unknown'];
@@ -128,7 +128,7 @@ async function checkSnapshotDirectory(directory: string): Promise<StateFileCheck
   const index = parseSnapshotIndex(basename(resolve(directory)));
   const facts = index === undefined ? [] : [createFact('index', index)];
   const problems = problem === undefined ? [] : [problem];
-  const advice = ['This is one snapshot. To check a server, give its data directory.'];
+  const advice = ['This is one snapshot. To check a server, pass its data directory.'];
   return { report: { file: directory, ok: problem === undefined, facts, problems }, system: 'hashicorp/raft', advice };
 }
 

@@ -92,7 +92,7 @@ async function openPastIfNeeded(location: LogLocation, upTo: bigint | undefined)
   return isLogEnough ? undefined : await EtcdPast.open(location);
 }
 
-export const ASK_FOR_ONE_KEY = 'A single key may be known: raft log state … --value KEY';
+export const ASK_FOR_ONE_KEY = 'The value of a single key may still be known: raft log state … --value KEY';
 
 /** The files of an etcd do not show its whole state at some moment. A single key may still be known. */
 export class UnknownStateError extends RaftError {
@@ -121,7 +121,7 @@ function describeTimeUncertainty(
 ): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
-    : `Times are estimates here. The state at that time was that of ${unit} ${index}, or a later one up to ${latestPossibleIndex}.`;
+    : `Times in this log are estimates. At that time, the state was at ${unit} ${index}, or a later one up to ${latestPossibleIndex}.`;
 }
 
 /** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */
@@ -170,7 +170,7 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
           ...(location.segments[0].format?.system === 'etcd' ? ['Or add a backup: --backup FILE'] : []),
         ],
       })
-    : new RaftError('unsupported', `${reason}, so the state is known from index ${firstKnownIndex} on.`, {
+    : new RaftError('unsupported', `${reason}, so the state is only known from index ${firstKnownIndex} on.`, {
         suggestions: ['Use a later index or time, or an older backup.'],
       });
 }
@@ -188,9 +188,7 @@ export async function findLastEntryByTime(location: LogLocation, time: Date): Pr
   )
     return { ...estimate, latestPossibleIndex: databaseIndex };
   if (estimate !== undefined) return estimate;
-  throw new RaftError(
-    'usage',
-    `Nothing in ${location.path} shows which entries are older than ${time.toISOString()}.`,
-    { suggestions: ['Use an index: --at INDEX'] },
-  );
+  throw new RaftError('usage', `${location.path} does not show which entries are older than ${time.toISOString()}.`, {
+    suggestions: ['Use an index: --at INDEX'],
+  });
 }

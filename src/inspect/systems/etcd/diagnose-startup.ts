@@ -15,7 +15,7 @@ import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFil
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
-  'member/snap/db is missing or empty. etcd would rebuild it from its log, without what a restored backup had.';
+  'member/snap/db is missing or empty. etcd would rebuild it from its log, without any data that came from a restored backup.';
 
 /** Only a warning, because a restore with etcd 3.4 also leaves the old members in the database. */
 const UNLISTED_MEMBER_WARNING =
@@ -77,7 +77,7 @@ function describeStartup(
   }
   const reason = version === undefined ? 'the files do not show its version' : `version ${version} is not known`;
   return {
-    verdict: 'Nothing was found that keeps etcd from starting and serving.',
+    verdict: 'Found nothing that would keep etcd from starting and serving.',
     notChecked: [...notChecked, `which snapshot etcd loads (${reason})`],
   };
 }
@@ -147,7 +147,7 @@ function suggestRestore(context: AdviceContext): readonly string[] {
     'salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.',
     ...(members.length === 1
       ? []
-      : ["  # Also name copies of the other members' data directories: they fill the gaps."]),
+      : ["  # Also pass copies of the other members' data directories: they fill the gaps."]),
     ...indent(formatSalvage(context)),
     'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
     ...indent(buildProcedures({ ...context, database: undefined }).restore),

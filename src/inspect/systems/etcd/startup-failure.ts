@@ -97,7 +97,7 @@ function findLostEnd({ database, wal }: MemberFiles, lastIndex: number): Startup
               `While its leader keeps running, it would exit: "tocommit(${appliedIndex}) is out of range [lastIndex(${lastIndex})]".`,
               'After a restart of all members, it would start and catch up.',
             ]),
-        `Alone, it would start, but lose the next ${appliedIndex - lastIndex} writes.`,
+        `As the only member, it would start, but lose the next ${appliedIndex - lastIndex} writes.`,
       ],
     };
   if (wal.commitIndex > 0 || appliedIndex === 0) return undefined;
@@ -147,7 +147,7 @@ function findSilentTruncation(
     notes: isLossCertain
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
-          'Did the machine lose power? Then this was its last write, which it had not acknowledged: start etcd.',
+          'If the machine lost power, this was its last write, which it had not acknowledged: start etcd.',
           'If not, its disk has lost data: do not start it.',
         ],
   };

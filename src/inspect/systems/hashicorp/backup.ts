@@ -99,7 +99,7 @@ export class BackupChecker {
   /** Consul, Nomad and Vault reject any other file in the archive, and any other line in `SHA256SUMS`. */
   #checkFiles(): readonly string[] {
     const otherName = [...this.#files.keys()].find((name) => !FILE_NAMES.includes(name));
-    if (otherName !== undefined) return [`it has the file ${quote(otherName)}, which its program rejects`];
+    if (otherName !== undefined) return [`it has the file ${quote(otherName)}, which makes a restore fail`];
     const missingNames = [META_FILE, STATE_FILE, CHECKSUMS_FILE].filter((name) => !this.#files.has(name));
     if (missingNames.length > 0) return missingNames.map((name) => `it has no ${name}`);
     const lines = decodeUtf8(this.#getFilePrefix(CHECKSUMS_FILE)).trimEnd().split('\n');
@@ -118,7 +118,7 @@ export class BackupChecker {
   #checkPadding(): readonly string[] {
     return this.#archive.zeroBlockCount <= END_BLOCKS
       ? []
-      : ['it has more zeros after its end than its program accepts. Unpack it, and pack it again with tar -b1'];
+      : ['it has more trailing zeros than a restore accepts. Unpack it, and pack it again with tar -b1'];
   }
 
   #listMetadataFacts(): readonly ForeignFact[] {

@@ -187,10 +187,10 @@ export class BoltReader implements ForeignReader {
         continue;
       }
       if (index === lastIndex) {
-        const detail = `a new leader has replaced entry ${index}, and maybe others before. Open the log again to see them`;
+        const detail = `a new leader has replaced entry ${index}, and possibly earlier ones. Open the log again to see them`;
         this.#visitor.onProblem({ kind: 'index-repeat', ...region, index, detail });
       } else if (!isNext && !this.#isGapAllowed) {
-        const detail = `index ${index} follows ${lastIndex}: a snapshot has the entries between`;
+        const detail = `index ${index} follows ${lastIndex}: a snapshot covers the entries in between`;
         this.#visitor.onProblem({ kind: 'index-gap', ...region, index: lastIndex + 1n, detail });
       }
       this.#lastEntry = entry;

@@ -84,6 +84,6 @@ describe('a restored member', () => {
 
   it('refuses a later backup of the old cluster', async () => {
     const reading = readValues(await open('restored', 'abandoned.db'), { revision: 5 });
-    await expect(reading).rejects.toMatchObject({ message: expect.stringContaining('both sides of a restore') });
+    await expect(reading).rejects.toMatchObject({ message: expect.stringContaining('before and after a restore') });
   });
 });

@@ -125,7 +125,7 @@ describe('Nomad', () => {
     const [snapshot] = readdirSync(join(dir.path, 'server/raft/snapshots'));
     write(`server/raft/snapshots/${snapshot}/state.bin`, 'cut')(dir.path);
     const { advice } = await verify(dir);
-    expect(advice[0]).toMatch(/^If Nomad still runs here, do not stop it/);
+    expect(advice[0]).toMatch(/^If Nomad is still running here, do not stop it/);
     const move = advice.find((line) => line.includes(' mv ')) ?? '';
     const BACKUP = join(dir.path, NODE_ID);
     spawnSync('flock', [join(dir.path, RAFT_DB), 'sh', '-c', move], { env: { PATH: process.env.PATH, BACKUP } });

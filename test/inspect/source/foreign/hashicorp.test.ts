@@ -223,7 +223,7 @@ describe('whether a server would start', () => {
     }
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
       message: `The server in ${dir.path} has no log.`,
-      suggestions: [expect.stringContaining('start this one: they send it everything'), expect.any(String)],
+      suggestions: [expect.stringContaining('start this one: they will replicate the data to it'), expect.any(String)],
     });
   });
 

@@ -141,7 +141,7 @@ describe('a member with a damaged database', () => {
     const wal = join(root.path, 'var/lib/etcd', WAL);
     expect(spawnSync('flock', [wal, 'bash', '-c', block]).status).toBe(124);
     expect(spawnSync('bash', ['-c', block], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
-    expect(spawnSync('bash', ['-c', block]).stdout.toString()).toContain('has run before');
+    expect(spawnSync('bash', ['-c', block]).stdout.toString()).toContain('have already run');
     expect(existsSync(join(root.path, 'etc/kubernetes/manifests/etcd.yaml'))).toBe(true);
   });
 });

@@ -71,7 +71,7 @@ describe('the keys of Consul', () => {
     expect(await stateAt()).toBe(90);
     expect(await stateAt(90n)).toBe(79);
     expect(await stateAt(40n)).toBe(30);
-    await expect(stateAt(70n)).rejects.toThrow('so the state is known from index 84 on');
+    await expect(stateAt(70n)).rejects.toThrow('so the state is only known from index 84 on');
   });
 });
 

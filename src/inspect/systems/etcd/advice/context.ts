@@ -73,7 +73,7 @@ export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: read
   const text = commands.join('\n');
   const variables = [...new Set(text.match(VARIABLE_PATTERN))];
   const programs = [...new Set(text.match(PROGRAM_PATTERN))];
-  const refuseRepeat = `{ test ! -e ${oldDirectory} || ! echo 'This has run before. For new advice, run raft again.'; }`;
+  const refuseRepeat = `{ test ! -e ${oldDirectory} || ! echo 'These commands have already run. For new advice, run raft again.'; }`;
   return chainCommands([
     ...variables.map((variable) => (variable.includes('{BACKUP:') ? `ls -d ${variable}` : `: ${variable}`)),
     ...(programs.length === 0 ? [] : [`hash ${programs.join(' ')}`]),
@@ -88,7 +88,7 @@ export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: read
  */
 export function formatAwaitExit(dataDirectory: string): string {
   const isLocked = 'stat -c ":%i " "$@" | grep -qFf - /proc/locks';
-  return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd still runs."; sleep 3; done' - ${dataDirectory}/member/*/*`;
+  return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd is still running."; sleep 3; done' - ${dataDirectory}/member/*/*`;
 }
 
 /** Returns the command after which etcd finds no snapshot and no database, and so applies its whole log again. */

@@ -22,7 +22,7 @@ const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, with its own name and URL.';
 
 const UNKNOWN_MEMBERS_NOTE =
-  '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or it is "default" on localhost.';
+  '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost.';
 
 export function buildProcedures(context: AdviceContext): Procedures {
   const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
@@ -103,7 +103,7 @@ function controlStaticPod(manifestPath: string, { self, members }: AdviceContext
     stop: [`{ test ! -e ${manifest} || mv ${manifest} ${parked}; }`],
     start: [start],
     join: [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
-    force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd serves`],
+    force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd is serving`],
   };
 }
 
@@ -141,7 +141,7 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
     'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: if this is a backup, it is truncated.';
   return [
     ...(hasHash ? [] : [noHashNote]),
-    'To restore it into a new data directory, which lacks all later writes:',
+    'To restore it into a new data directory, without any later writes:',
     ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report),
   ];
 }

@@ -58,10 +58,10 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
       : suggestLocalStateRecovery(program, server, condition);
   if (isOnlyServer) return suggestOwnRecovery('It is the only server, so');
   const clusterSteps = [
-    'If most of the other servers are running, they have all the data. Replace this one. On one of them:',
+    'If most of the other servers are running, they have all the data. Replace this server. On one of the others:',
     `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
     "Continue only if that worked. A cluster's only server would restart empty.",
-    `Then here, with ${program} stopped:`,
+    `Then on this server, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
     `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
     ...indent([...suggestSurvivorRecovery(program, server), `# Start ${program}. Then replace the others as above.`]),

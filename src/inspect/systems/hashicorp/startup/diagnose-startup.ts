@@ -113,7 +113,7 @@ function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state:
   const isSnapshotMissing = (first?.index ?? 0n) > (state.index ?? 0n) + 1n;
   if (program === 'Vault' || (!isSnapshotMissing && [...state.reports.values()].every(({ ok }) => ok))) return [];
   return [
-    `If ${program} still runs here, do not stop it: it has its data in memory. Save a backup now, then verify again:`,
+    `If ${program} is still running here, do not stop it: it has its data in memory. Save a backup now, then verify again:`,
     `  ${COMMANDS_BY_PROGRAM[program].snapshotCommand} save backup-$(date +%s).snap`,
   ];
 }
@@ -122,7 +122,7 @@ function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state:
 function describeShortLog({ last }: CheckedLog, { index = 0n }: StartupState, program?: Program): readonly string[] {
   if (program === 'Vault' || last === undefined || last.index >= index) return [];
   return [
-    `The log ends with entry ${last.index}, but the snapshot with entry ${index}. If the log is an old copy, writes after entry ${index} may be missing, unless other servers have them.`,
+    `The log ends with entry ${last.index}, but the snapshot ends with entry ${index}. If the log is an old copy, writes after entry ${index} may be missing, unless other servers have them.`,
   ];
 }
 
@@ -159,7 +159,7 @@ function describeStartCondition(program: Program, id: string | undefined, server
 }
 
 function describeSkippedSnapshots({ reports, index }: StartupState, raftDirectory: string): readonly string[] {
-  const fallbackText = index === undefined ? 'from its log' : 'with the one before';
+  const fallbackText = index === undefined ? 'from its log' : 'from an older snapshot';
   return [...reports]
     .filter(([, { ok }]) => !ok)
     .map(
@@ -224,7 +224,7 @@ function describeMissingFiles(
   if (reports.size > 0) return [];
   if (program === 'Vault')
     return [
-      `Vault also needs ${VAULT_DATABASE_FILE}, which is not next to this log. Without it, it would not start as a member.`,
+      `Vault also needs ${VAULT_DATABASE_FILE}, which is not next to this log. Without that file, Vault would not start as a member.`,
     ];
   if (first === undefined || first.index === 1n) return [];
   const name = program ?? 'its server';

@@ -28,7 +28,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
       ...suggestServerReplacement(program, server),
     ];
   const problem = 'raft.db is missing or empty.';
-  const restartAdvice = 'If the other servers are running, start this one: they send it everything.';
+  const restartAdvice = 'If the other servers are running, start this one: they will replicate the data to it.';
   if (state.path === undefined)
     return [`${problem} ${restartAdvice}`, 'If it is the only one, start it and restore the last backup.'];
   // A sole server must not start with its snapshots in place: it would restart from term 1, and later delete its new

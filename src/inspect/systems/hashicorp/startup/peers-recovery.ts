@@ -49,7 +49,7 @@ export function suggestPeersRecovery(survivor: Survivor | undefined, others: rea
   }
   const program = existingFileNames.includes(VAULT_DATABASE_FILE) ? 'Vault' : undefined;
   const lines = [
-    '# Stop all servers. The next command fails while this one runs. It keeps a copy of the data.',
+    '# Stop all servers. The next command fails if this server is running. It keeps a copy of the data.',
     suggestPeersFile(program, { dataDirectory, existingFileNames, isWal }, peer, '\n  '),
     `# ${lastStep}`,
   ];

@@ -77,8 +77,8 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     return [problem, ...suggestServerReplacement('Vault', server)];
   }
   return [
-    'If `vault operator raft list-peers` still has this server, start Vault. The others send it everything.',
-    'If not, stop Vault and move vault.db away first. With it, Vault counts as initialized and cannot join.',
+    'If `vault operator raft list-peers` still lists this server, start Vault. The others will replicate the data to it.',
+    'If not, stop Vault and move vault.db away first. With that file, Vault is already initialized and cannot join.',
   ];
 }
 

@@ -101,7 +101,7 @@ export class RaftWalReader implements ForeignReader {
         const detail = 'an entry cannot be decoded';
         this.#report({ kind: 'checksum-mismatch', offset, end: offset + frameBytes, detail, fatal: true });
       } else if (isAfterGap && !isGapAllowed) {
-        const detail = `index ${entry.index} follows ${lastEntry.index}: the file with the entries between is missing`;
+        const detail = `index ${entry.index} follows ${lastEntry.index}: the file with the entries in between is missing`;
         this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
       }
       this.#progress = { lastEntry: entry ?? lastEntry, isGapAllowed: entry === undefined };
@@ -114,13 +114,13 @@ export class RaftWalReader implements ForeignReader {
     const firstDamagedIndex = (this.#progress.lastEntry?.index ?? 0n) + 1n;
     this.#progress = { ...this.#progress, isGapAllowed: true };
     if (isAtLogEnd) {
-      const detail = `the last write did not finish or is damaged. Its entries, from ${firstDamagedIndex} on, are dropped at the next start`;
+      const detail = `the last write did not finish or is damaged. Its entries, from ${firstDamagedIndex} on, will be dropped at the next start`;
       this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
       return;
     }
     const isDeleted = nextIndex !== undefined && nextIndex <= (this.#loadedCatalog?.segments[0]?.minIndex ?? 0);
-    const detail = `the checksum of the entries that were written together from ${firstDamagedIndex} on does not match`;
-    const note = isDeleted ? '. The server has deleted them, and does not read them again' : '';
+    const detail = `the checksum of the batch that starts at entry ${firstDamagedIndex} does not match`;
+    const note = isDeleted ? '. The server has deleted these entries, and will not read them again' : '';
     this.#report({ kind: 'checksum-mismatch', ...range, detail: detail + note, fatal: !isDeleted });
   }
 
