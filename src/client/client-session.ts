@@ -113,7 +113,7 @@ function generateSessionId(): SessionId {
 
 function createTooManyCommandsError(): RaftError {
   return new RaftError('too-many', 'This client has too many commands in progress. This one was not sent.', {
-    suggestions: ['Retry it later, and send fewer at a time.'],
+    suggestions: ['Retry later, and send fewer commands at a time.'],
   });
 }
 

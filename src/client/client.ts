@@ -538,7 +538,7 @@ export function requireMachine(expected: string | undefined, actual: string | un
 function createWrongMachineError(expected: string, actual: string): RaftError {
   return new WrongMachineError(
     `This cluster runs ${describeMismatch(actual, expected)}. Nothing was sent.`,
-    ['Check the address.', 'raft query --help   # reaches any machine'],
+    ['Check the address.', 'raft query --help   # queries any state machine'],
     'bad-request',
   );
 }

@@ -43,7 +43,7 @@ async function readLogPage(response: StreamResponse, from: number): Promise<Fetc
   const frames = concatBytes(chunks);
   const { entries, stopReason } = decodeEntries(frames);
   if (stopReason !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
-    throw new Error('the entries arrived damaged');
+    throw new Error('the received entries are damaged');
   const { [HEADERS.commitIndex]: commitIndexHeader, [HEADERS.stateHash]: stateHashHeader } = response.headers;
   return {
     entries,

@@ -105,7 +105,7 @@ async function* wrapStreamErrors(chunks: AsyncIterable<Uint8Array>, server: stri
   try {
     yield* chunks;
   } catch (error) {
-    throw new RaftError('unreachable', `The connection to ${server} broke: ${toRaftError(error).message}.`, {
+    throw new RaftError('unreachable', `The connection to ${server} was lost: ${toRaftError(error).message}.`, {
       suggestions: ['Try again.'],
       cause: error,
     });

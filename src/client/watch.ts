@@ -328,14 +328,14 @@ function isWatchLine(value: unknown): value is WatchLine {
 function buildWatchQuery({ key, prefix }: WatchOptions, from: number | undefined): URLSearchParams {
   const keyOrPrefix = key ?? prefix;
   if (keyOrPrefix === undefined || (key !== undefined && prefix !== undefined))
-    throw new RaftError('usage', 'A watch needs one key or one prefix.');
+    throw new RaftError('usage', 'A watch needs either a key or a prefix.');
   // A key may contain a lone surrogate, but a URL cannot encode one.
   if (/\p{Surrogate}/u.test(keyOrPrefix))
     throw new RaftError('usage', 'The key or prefix is not valid Unicode.', {
       suggestions: ['Watch a shorter prefix that is valid.'],
     });
   if (from !== undefined && (!Number.isSafeInteger(from) || from < 1))
-    throw new RaftError('usage', `A watch starts at an index of at least 1, not at ${from}.`);
+    throw new RaftError('usage', `The start index of a watch must be at least 1, not ${from}.`);
   return new URLSearchParams(key === undefined ? { prefix: keyOrPrefix } : { key: keyOrPrefix });
 }
 

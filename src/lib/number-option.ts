@@ -14,8 +14,7 @@ export function readNumber(name: string, option: unknown, integerMax?: number, m
   const value = typeof option === 'string' && option.trim() !== '' ? Number(option) : option;
   if (typeof value === 'number' && value >= min)
     if (integerMax === undefined || (Number.isInteger(value) && value <= integerMax)) return value;
-  const expected =
-    integerMax === undefined ? `a number of at least ${min}` : `a whole number from ${min} to ${integerMax}`;
+  const expected = integerMax === undefined ? `a number of at least ${min}` : `an integer from ${min} to ${integerMax}`;
   const given = typeof option === 'number' ? option : `the ${typeof option} "${String(option)}"`;
   throw createUsageError(`${name} must be ${expected}, not ${given}.`);
 }

@@ -207,7 +207,7 @@ class ClusterJoiner {
     throw new RaftError(
       // `answered-no` is a transient code, so the caller retries.
       isDuplicateConfirmed ? 'already-running' : 'answered-no',
-      `Another process runs as node ${id} at ${url}.`,
+      `Another process is running as node ${id} at ${url}.`,
       { suggestions: ['Start this node with an --id that is not in use, and an empty --data-dir.'] },
     );
   }
@@ -215,7 +215,7 @@ class ClusterJoiner {
   /** An initial voter that was first started with `--join` lacks the initial configuration, so it cannot vote. */
   #warnInitialMemberCannotVote({ id }: MemberStatus): void {
     this.#context.logger.warn(
-      `Node ${id} is an initial member, but was started with --join, not with --peers. It has no vote until it joins as a new member. Stop it, then: ${this.#suggestRejoin()}`,
+      `Node ${id} is an initial member, but was started with --join, not with --peers. It cannot vote until it joins as a new member. Stop it, then: ${this.#suggestRejoin()}`,
     );
   }
 
@@ -235,7 +235,7 @@ class ClusterJoiner {
     throw new RaftError(
       'outcome-unknown',
       `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#lastSeenConfigIndex}. It may have been removed.`,
-      { suggestions: ['raft config get   # lists the members', 'To join again, start the node again.'] },
+      { suggestions: ['raft config get   # lists the members', 'Restart the node to join again.'] },
     );
   }
 

@@ -56,7 +56,7 @@ export class Leadership {
     const finished = new AbortController();
     void Promise.all(this.#runs.values()).then(() => finished.abort());
     await sleep(STOP_WAIT_MS, finished.signal);
-    if (!finished.signal.aborted) this.#logger.warn('A whileLeader task ignores its signal. The node stops anyway.');
+    if (!finished.signal.aborted) this.#logger.warn('A whileLeader task ignored its signal. Stopping anyway.');
   }
 
   async #run(

@@ -47,7 +47,7 @@ export function resolveNodeSettings(
   requireSavedMachine(machine, savedSettings, format);
   if (flags.join !== undefined && flags.peers !== undefined)
     throw createUsageError(
-      `Give ${format('peers')} to start a new cluster, or ${format('join')} to join a running one, not both.`,
+      `Use ${format('peers')} to start a new cluster, or ${format('join')} to join a running one, not both.`,
     );
   // The saved advertise address is no longer valid if the listen address has changed.
   const hasListenChanged = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, savedSettings?.listen);
@@ -88,7 +88,7 @@ export function resolveAutoJoinSettings(
   const { peers = [] } = flags;
   if (peers.length > INITIAL_MEMBERS_MAX)
     throw createUsageError(`With --auto-join, --peers lists at most ${INITIAL_MEMBERS_MAX} initial members.`, [
-      'List three. The others join by themselves.',
+      'List three. The others join automatically.',
     ]);
   const self = peers.find(({ id }) => id === (flags.id ?? savedSettings?.id));
   const advertise = self ? findSelfUrlInPeers(peers, self.id, flags.advertise, formatFlag) : flags.advertise;
@@ -140,7 +140,7 @@ function resolveTiming(
   if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
   throw createUsageError(
     `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
-    [`Use a tenth of it: ${format('heartbeat-ms', Math.max(1, Math.floor(electionTimeoutMs / 10)))}`],
+    [`Use a tenth of the election timeout: ${format('heartbeat-ms', Math.max(1, Math.floor(electionTimeoutMs / 10)))}`],
   );
 }
 

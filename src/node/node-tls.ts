@@ -30,6 +30,6 @@ export function loadNodeTls(
   };
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
   if (acceptsPlain)
-    logger.warn('Without TLS, anyone can read and change everything, until a restart without --accept-plain.');
+    logger.warn('Anyone can read and change all data without TLS, until you restart without --accept-plain.');
   return { credentials, acceptsPlain };
 }

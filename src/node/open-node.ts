@@ -247,9 +247,9 @@ function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger)
     const { cuts, delayMs } = faults;
     const activeFaults = [
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
-      ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
+      ...(delayMs > 0 ? [`messages are delayed by ${delayMs} ms`] : []),
     ];
-    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network has healed' : activeFaults.join(', ')}`);
+    logger.info(`fault injection: ${activeFaults.length === 0 ? 'the network has healed' : activeFaults.join(', ')}`);
   };
   watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
   reload();
@@ -309,7 +309,7 @@ async function commitMovedAddresses(
     const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
     if (shouldPropose && configuration.phase === 'stable') {
       await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
-        ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
+        ({ index }) => logger.info(`committed the new addresses in the configuration at index ${index}`),
         (error: unknown) => warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
       );
     } else if (leaderId === null && performance.now() - startedAtMs > NO_LEADER_WARNING_MS) {

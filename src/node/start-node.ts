@@ -181,7 +181,7 @@ function createResetter(machine: StateMachine): () => StateMachine {
   return () => {
     if (initialState === undefined)
       throw new RaftError('configuration', 'The damaged data was moved aside, but the machine cannot be reset.', {
-        suggestions: ['Restart the process: the node then copies the data from the others.'],
+        suggestions: ['Restart the process: the node then copies the data from the other nodes.'],
       });
     machine.restore?.(initialState, INDEX_ZERO);
     return machine;

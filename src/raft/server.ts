@@ -86,7 +86,7 @@ export class Server implements RaftService {
    */
   setConfiguration(members: readonly PeerAddress[]): void {
     if (this.#isStartedOrStopped) {
-      throw new RaftError('usage', 'setConfiguration sets the initial members, before start.', {
+      throw new RaftError('usage', 'setConfiguration only sets the initial members: call it before start().', {
         suggestions: ['To change the members of a running cluster, call changeConfiguration.'],
       });
     }

@@ -174,7 +174,7 @@ describe('a request that a follower forwards to the leader', () => {
     });
     await expect(forward.commands(LEADER, [COMMAND], signal)).rejects.toMatchObject({
       code: 'outcome-unknown',
-      message: expect.stringContaining('did not answer: the connection broke.'),
+      message: expect.stringContaining('did not answer: the connection was lost.'),
     });
   });
 

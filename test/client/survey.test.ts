@@ -48,7 +48,7 @@ describe('the turnout', () => {
 
 describe('servers that refuse this client', () => {
   const refusing = (error: RaftError): ServerReport => ({ server: 'http://b', type: 'no-status', error });
-  const other = refusing(new OtherClusterError('http://b', 'it belongs to the cluster x'));
+  const other = refusing(new OtherClusterError('http://b', 'it belongs to cluster x'));
   const untrusted = refusing(new RaftError('not-permitted', 'The certificate has expired.'));
 
   it('end the wait only if they are most', () => {

@@ -292,8 +292,8 @@ it.each([
   [{ listen: '0.0.0.0:7600' }, 'needs a certificate'],
   [{ listen: '127.0.0.1:1', peers: ['127.0.0.1:2'] }, 'The option peers does not include this node'],
   [{ listen: '7600' }, 'Expected HOST:PORT'],
-  [{ listen: '127.0.0.1:1', electionTimeoutMs: JSON.parse('"soon"') }, 'must be a whole number from 1'],
-  [{ listen: '127.0.0.1:1', heartbeatMs: 0 }, 'must be a whole number from 1'],
+  [{ listen: '127.0.0.1:1', electionTimeoutMs: JSON.parse('"soon"') }, 'must be an integer from 1'],
+  [{ listen: '127.0.0.1:1', heartbeatMs: 0 }, 'must be an integer from 1'],
 ])('refuses the options %j', async (options, message) => {
   await expect(startNode({ dataDir: temporaryDirectory(), ...options })).rejects.toEqual(failure('usage', message));
 });

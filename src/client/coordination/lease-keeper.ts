@@ -237,7 +237,7 @@ export class LeaseKeeper {
         tracked.renewalError = toRaftError(error);
         // Only the cluster can tell a step of the wall clock from a pause. Without its answer, assume the pause.
         if (clock.wallMs() - tracked.renewedAtWallMs >= tracked.ttlMs)
-          this.#markExpired(tracked, createLeaseLostError(tracked, 'it has expired by the wall clock'));
+          this.#markExpired(tracked, createLeaseLostError(tracked, 'it has expired according to the wall clock'));
       }
     }
     for (const tracked of batch) tracked.isRenewing = false;

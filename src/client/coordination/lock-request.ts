@@ -115,7 +115,7 @@ export class LockRequest {
     const reason =
       waitMs === 0 && this.#contendedLock !== undefined
         ? `is ${formatLockHolders(this.#contendedLock)}`
-        : `was not free within ${waitMs / 1_000} s`;
+        : `was not acquired within ${waitMs / 1_000} s`;
     return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${reason}.`, {
       suggestions: ['raft lock --list   # shows who holds it, and since when'],
     });

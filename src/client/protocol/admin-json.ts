@@ -87,7 +87,7 @@ export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const [ttlMs, owner] = [getField(json, 'ttlMs'), getField(json, 'owner')];
   const isShared = getField(json, 'isShared') === true;
   if (id !== undefined && isWholeNumber(ttlMs) && typeof owner === 'string') return { id, ttlMs, owner, isShared };
-  throw createBadRequestError('Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
+  throw createBadRequestError('Expected {"id":"2","ttlMs":600000,"owner":"a name for this request"}.');
 }
 
 /**
@@ -126,7 +126,7 @@ function parseAddresses(json: unknown, fieldName: string): readonly PeerAddress[
   const addresses = json.map(parseAddress);
   const ids = new Set<NodeId>();
   for (const { id } of addresses) {
-    if (ids.has(id)) throw createBadRequestError(`The id ${id} is given twice.`);
+    if (ids.has(id)) throw createBadRequestError(`The id ${id} is listed twice.`);
     ids.add(id);
   }
   return addresses;

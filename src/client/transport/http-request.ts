@@ -86,7 +86,7 @@ function sendAndAwaitResponse(
       if (otherClusterId === undefined) return readResponseBody(response, options.responseBytesMax, settle, fail);
       // A node of another cluster rejects the request without executing it, so the request counts as not sent.
       sent = false;
-      fail('cluster', `it belongs to the cluster ${otherClusterId}`);
+      fail('cluster', `it belongs to cluster ${otherClusterId}`);
     });
     request.end(body);
     if (signal?.aborted === true) onAbort();

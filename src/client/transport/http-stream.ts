@@ -49,7 +49,7 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
       const otherClusterId = agents.expectedCluster?.findOtherClusterId(response.headers);
       if (otherClusterId !== undefined) {
         request.destroy();
-        return reject(new OtherClusterError(server, `it belongs to the cluster ${otherClusterId}`));
+        return reject(new OtherClusterError(server, `it belongs to cluster ${otherClusterId}`));
       }
       // The read methods report errors. This listener only prevents a crash while nobody is reading.
       response.on('error', () => {});
@@ -110,7 +110,7 @@ async function* streamChunks(response: IncomingMessage, idleTimeoutMs: number): 
 }
 
 function createIdleTimeoutError(timeoutMs: number): Error {
-  return new Error(`nothing arrived for ${timeoutMs} ms`);
+  return new Error(`no data was received for ${timeoutMs} ms`);
 }
 
 function createTooLongError(subject: string): Error {

@@ -153,7 +153,7 @@ export function classifyReadError(error: RaftError): AttemptOutcome<never> {
 }
 
 function createOldReleaseError(server: string, cause: RaftError): RaftError {
-  return new RaftError('unsupported', `${server} has an older version of raft. Nothing was changed.`, {
+  return new RaftError('unsupported', `${server} runs an older version of raft. Nothing was changed.`, {
     suggestions: ['raft status   # shows the version of each node'],
     cause,
   });
@@ -175,13 +175,13 @@ export function classifyProbeFailure(
   const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
   if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && waitingFor === 'address')
-    return { type: 'unresolved', reason: `the DNS lookup of ${new URL(url).hostname} got no answer` };
+    return { type: 'unresolved', reason: `the DNS lookup of ${new URL(url).hostname} timed out` };
   switch (code) {
     case 'ECONNREFUSED':
-      return { type: 'refused', reason: `nothing listens at ${address}` };
+      return { type: 'refused', reason: `nothing is listening at ${address}` };
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return { type: 'unresolved', reason: `the name ${new URL(url).hostname} is not known` };
+      return { type: 'unresolved', reason: `the name ${new URL(url).hostname} does not resolve` };
     default:
       return { type: 'unreachable', reason: `there is no connection to ${address}` };
   }
@@ -216,7 +216,7 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   if (cause !== 'server-expired') return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
   const today = new Date().toISOString().slice(0, 10);
   return {
-    why: `${reason}, by the clock of this machine (${today})`,
+    why: `${reason}, according to this machine's clock (${today})`,
     suggestions: [
       'If that date is wrong, set the clock. Otherwise:',
       "raft tls renew   # then copy the node's new file to its machine",

@@ -115,7 +115,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
   onResponseError(_: Dispatcher.DispatchController, error: Error): void {
     // The HTTP parser reports this if the server dies in the middle of a response.
     const isCutOff = error.message.includes('Invalid EOF state');
-    this.#fail('connection', isCutOff ? 'the connection broke' : error.message);
+    this.#fail('connection', isCutOff ? 'the connection was lost' : error.message);
   }
 
   #fail(cause: FailureCause, reason: string): void {

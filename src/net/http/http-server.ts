@@ -166,7 +166,7 @@ export class HttpServer {
     this.#server.on('connection', (socket) => {
       if (!this.#connectionLimiter.add(socket))
         this.#limitWarnings.warn(
-          `limit reached: ${connectionsMax} connections are open; the longest idle one is closed for each new one.`,
+          `limit reached: ${connectionsMax} connections are open; each new one replaces the one that has been idle longest.`,
         );
       if (!socket.destroyed) (this.#tlsAcceptor ?? this.#fastPath).add(socket);
     });
@@ -422,7 +422,7 @@ function splitRequestTarget(target: string): readonly [path: string, query: stri
 
 function buildMethodNotAllowed(method: string, path: string, routesAtPath: readonly AnyRoute[]): RouteResponse {
   const allowed = routesAtPath.map((route) => route.method);
-  const error = new RaftError('method-not-allowed', `${path} takes ${allowed.join(' and ')}, not ${method}.`);
+  const error = new RaftError('method-not-allowed', `${path} accepts ${allowed.join(' and ')}, not ${method}.`);
   return { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } };
 }
 

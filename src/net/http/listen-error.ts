@@ -4,7 +4,7 @@ export function createListenError(error: NodeJS.ErrnoException, host: string, po
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return new RaftError('address-in-use', `Another process already listens on ${address}.`, {
+      return new RaftError('address-in-use', `Another process is already listening on ${address}.`, {
         cause: error,
         suggestions: [`ss -ltnp 'sport = :${port}'   # shows that process`, 'Or choose another port.'],
       });

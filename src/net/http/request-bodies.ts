@@ -95,11 +95,11 @@ function collectBody(
 }
 
 function createBodyTooLargeError({ path, bodyBytesMax }: Route): RaftError {
-  return new RaftError('too-large', `${path} takes at most ${bodyBytesMax} bytes.`);
+  return new RaftError('too-large', `${path} accepts at most ${bodyBytesMax} bytes.`);
 }
 
 function createTooManyBodiesError(): RaftError {
-  return new RaftError('too-many', 'Too many request bodies are in progress. This request was refused.', {
+  return new RaftError('too-many', 'Too many request bodies are being received. This request was refused.', {
     suggestions: ['Try again soon.'],
   });
 }

@@ -22,7 +22,7 @@ const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsFailureCause, string>> = {
   'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
   'server-untrusted': 'its certificate is from an authority that is not trusted here',
   'server-without-tls': 'it does not use TLS: use http://',
-  'server-wrong-name': 'its certificate is not that of a node',
+  'server-wrong-name': 'its certificate is not a node certificate',
 };
 
 /** Classifies the `code` of a connection error. Returns undefined if the error is not about TLS. */

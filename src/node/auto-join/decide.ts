@@ -44,13 +44,13 @@ export function decideBootstrap(
   answers: readonly Answer[],
 ): { readonly type: 'bootstrap'; readonly clusterId: string } | { readonly type: 'cluster-exists' } | Wait {
   const [clusterId, ...otherIds] = new Set(answers.flatMap((each) => (each.type === 'data' ? each.clusterId : [])));
-  if (otherIds.length > 0) return waitToBootstrap('nodes of different clusters answer');
+  if (otherIds.length > 0) return waitToBootstrap('the responding nodes belong to different clusters');
   if (clusterId !== undefined)
     return listsToken(clusterId, self) ? { type: 'bootstrap', clusterId } : { type: 'cluster-exists' };
   const unknown = answers.find((each) => each.type === 'unknown');
   const isBehindJoin = !self.peers.some(({ url }) => url === unknown?.url);
   if (unknown !== undefined)
-    return waitToBootstrap(`${unknown.url}${isBehindJoin ? ', an address of --join,' : ''} ${unknown.problem}`);
+    return waitToBootstrap(`${unknown.url}${isBehindJoin ? ' (from --join)' : ''} ${unknown.problem}`);
   const digest = digestPeers(self.peers);
   const tokens: string[] = [];
   for (const { id, url } of self.peers) {
@@ -65,7 +65,7 @@ export function decideBootstrap(
   const newId = [digest, ...tokens].join('-');
   return listsToken(newId, self)
     ? { type: 'bootstrap', clusterId: newId }
-    : waitToBootstrap(`another process runs as node ${self.id}`);
+    : waitToBootstrap(`another process is running as node ${self.id}`);
 }
 
 function listsToken(clusterId: string, { id, peers, token }: EmptyNode): boolean {
@@ -74,7 +74,7 @@ function listsToken(clusterId: string, { id, peers, token }: EmptyNode): boolean
 }
 
 function waitToBootstrap(obstacle: string): Wait {
-  return { type: 'wait', reason: `it has no data, and waits for a leader or for all initial members: ${obstacle}` };
+  return { type: 'wait', reason: `it has no data, and needs a leader or all initial members: ${obstacle}` };
 }
 
 export interface Volume {
@@ -105,6 +105,6 @@ export function decideJoin(
   // The configuration has no incarnation for an initial member.
   const isSameVolume = member !== undefined && (member.incarnation ?? identity?.incarnation) === identity?.incarnation;
   if (state === 'intact' && isSameVolume) return { type: 'run' };
-  if (leader.configuration.phase !== 'stable') return wait('waits for a membership change to finish');
+  if (leader.configuration.phase !== 'stable') return wait('it is waiting for a membership change to finish');
   return { type: state === 'empty' && member === undefined ? 'join' : 'rejoin' };
 }

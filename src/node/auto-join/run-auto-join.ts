@@ -18,7 +18,7 @@ import { serveWhileWaiting, type WaitingNode } from './waiting-node.ts';
 
 const POLL_MS = 250;
 
-const REMOVED_REASON = 'it was removed from the cluster (stop it for good; if it restarts, it joins again)';
+const REMOVED_REASON = 'it was removed from the cluster (stop it permanently; if it restarts, it joins again)';
 
 interface Context {
   readonly options: NodeOptions;
@@ -49,7 +49,7 @@ export async function runAutoJoin(
       if (runOptions.keepsDamagedData || performance.now() - lastDamageAtMs < RECOVERY_INTERVAL_MS_MIN)
         return stopReason;
       lastDamageAtMs = performance.now();
-      options.logger.warn(`${stopReason.message} This node will copy everything again from the others.`);
+      options.logger.warn(`${stopReason.message} This node will copy the data from the other nodes again.`);
     } else if (stopReason !== null && stopReason.code !== 'removed') return stopReason;
     start = await serveWhileWaiting(options, tls, async (node) => {
       if (isDamaged || !wasMember) return await waitToJoin(context, node, isDamaged ? 'damaged' : 'intact');

@@ -120,7 +120,7 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
       if (leaderStatus.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
         throw new RaftError(
           'already-running',
-          `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
+          `Another process is running as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
           { suggestions: ['Delete the copy. To keep this copy instead, stop the other process first.'] },
         );
       await delay(LEADER_POLL_MS);

@@ -18,7 +18,7 @@ const LEADER_WAIT_MS = 30_000;
 const RETRY_DELAY_MS = 1_000;
 
 /** `raft status` reads this text from the lock file (`waits`), and shows it until the node can copy its data. */
-const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it from';
+const WAITING_REASON = 'its log is damaged, so it is waiting to copy it from a leader';
 
 /**
  * Moves a node's damaged data aside, and returns the options with which it rejoins and copies everything from its
@@ -50,7 +50,7 @@ async function retryRejoin(
   const identity = await readNodeIdentity(dataDir);
   const servers = await collectPeerUrls(options, identity);
   if (servers.length === 0) throw damageError;
-  logger.warn(`${damageError.message} This node will copy everything again from the others.`);
+  logger.warn(`${damageError.message} This node will copy the data from the other nodes again.`);
   let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
   const targetCluster = { servers, localCluster: undefined, credentials };
@@ -67,7 +67,7 @@ async function retryRejoin(
         lock,
         withProgress: (_client, _view, change) => change(),
       });
-      logger.info(`the damaged data is in ${oldDataDir}`);
+      logger.info(`moved the damaged data to ${oldDataDir}`);
       const healed = { atMs: Date.now(), oldDataDir };
       return { ...options, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
@@ -76,7 +76,7 @@ async function retryRejoin(
       if (performance.now() > deadlineAtMs || code === 'unsupported')
         throw new RaftError(
           damageError.code,
-          `${damageError.message} It cannot be copied from the others: ${message}`,
+          `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
           {
             suggestions: ['Start the other nodes first, and then this one.', ...damageError.suggestions],
             cause: damageError,
@@ -98,9 +98,9 @@ async function requireMembership(
   const { clusterId, members } = await fetchLeaderStatus(targetCluster);
   const member = members.find(({ id }) => id === self.id);
   if (self.clusterId !== undefined && self.clusterId !== clusterId)
-    throw new RaftError('configuration', 'They belong to another cluster.');
+    throw new RaftError('configuration', 'The other nodes belong to another cluster.');
   if (member === undefined && self.join === undefined)
-    throw new RaftError('removed', 'They have removed this node from the cluster.');
+    throw new RaftError('removed', 'This node was removed from the cluster.');
 }
 
 async function hasNoNodeFiles(dataDir: string): Promise<boolean> {

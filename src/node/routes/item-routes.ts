@@ -162,8 +162,7 @@ function parseKey({ rest = '' }: FastPathRequest): string {
   // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.
   const latin1Key = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
   const key = hasValidEscapes ? tryDecodeUtf8(Buffer.from(latin1Key, 'latin1')) : undefined;
-  if (key === undefined)
-    throw new RaftError('bad-request', 'The key in the path is not valid UTF-8 in percent-encoding.');
+  if (key === undefined) throw new RaftError('bad-request', 'The key in the path is not valid percent-encoded UTF-8.');
   if (key === '') throw new RaftError('bad-request', `The key is missing: ${PATHS.items}KEY.`);
   return key;
 }
@@ -188,7 +187,7 @@ function buildNotFoundResponse(key: string): RouteResponse {
 
 /** Builds a 412 response. `index` is the item's current index; undefined if that is unknown or there is no item. */
 function buildPreconditionFailed(key: string, index: number | undefined, explanation = ''): RouteResponse {
-  const currentEtagNote = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
+  const currentEtagNote = index === undefined ? '' : ` Its current ETag is ${formatEtag(index)}.`;
   const message = `The condition for "${key}" does not hold.${currentEtagNote}${explanation}`;
   const response = buildErrorResponse(new RaftError('answered-no', message), PRECONDITION_FAILED);
   return index === undefined ? response : { ...response, headers: { etag: formatEtag(index) } };
@@ -209,7 +208,7 @@ export type WritePrecondition =
 function explainChangedEtag({ 'if-match': match = '' }: IncomingHttpHeaders): string {
   const index = /(?<=W\/")\d+|(?<=")\d+(?=[-+;][a-z])/.exec(match)?.[0];
   if (index === undefined) return '';
-  return ` If-Match has an ETag that never matches: it is weak, or a proxy that compresses has changed it. Send "${index}".`;
+  return ` If-Match has an ETag that never matches: it is weak, or a compressing proxy has changed it. Send "${index}".`;
 }
 
 function formatEtag(index: number): string {
@@ -223,11 +222,11 @@ function parseWritePrecondition(headers: IncomingHttpHeaders): WritePrecondition
     throw new RaftError('bad-request', 'Use If-Match or If-None-Match, not both.');
   if (noneMatch !== undefined) {
     if (noneMatch === '*') return { type: 'absent' };
-    throw new RaftError('bad-request', 'For a write, If-None-Match takes only *, which creates the key.');
+    throw new RaftError('bad-request', 'For a write, If-None-Match accepts only *, which creates the key.');
   }
   if (match === undefined) return { type: 'none' };
   if (match === '*') return { type: 'index', index: null };
-  if (parseEtags(match).length !== 1) throw new RaftError('bad-request', 'If-Match takes one ETag, or *.');
+  if (parseEtags(match).length !== 1) throw new RaftError('bad-request', 'If-Match accepts one ETag, or *.');
   const index = /^"([1-9]\d{0,15})"$/.exec(match)?.[1];
   // A weak ETag, or one from another kind of server, never matches.
   return index === undefined ? { type: 'never' } : { type: 'index', index: Number(index) };

@@ -20,7 +20,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
   const peersWithLiveness = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
     renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
-    renderGauge('raft_has_leader', 'Whether this node knows a leader.', [[status.leaderId === null ? 0 : 1]]),
+    renderGauge('raft_has_leader', 'Whether this node knows of a leader.', [[status.leaderId === null ? 0 : 1]]),
     renderGauge('raft_term', 'The current term.', [[status.term]]),
     renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
     renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
@@ -31,8 +31,8 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge('raft_state_max_bytes', 'State size above which the leader accepts only deletes.', [
       [state?.bytesMax ?? null],
     ]),
-    renderGauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
-    renderGauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
+    renderGauge('raft_leases', 'Number of leases in the key-value store.', [[leases]]),
+    renderGauge('raft_locks', 'Number of locks that are held.', [[locks?.count ?? 0]]),
     renderCounter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
     renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
     renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
@@ -42,7 +42,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
       totals.appliedBytes,
     ),
     renderCounter('raft_elections_total', 'Elections started by this node.', totals.elections),
-    renderCounter('raft_leader_changes_total', 'Leaders seen by this node.', totals.leaderChanges),
+    renderCounter('raft_leader_changes_total', 'Leader changes seen by this node.', totals.leaderChanges),
     renderHistogram('raft_disk_write_seconds', 'Duration of a log write, including fsync.', latencies.disk),
     renderHistogram('raft_commit_seconds', 'Time until a majority has written a command to disk.', latencies.commit),
     renderHistogram(
@@ -50,8 +50,8 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
       'Time from commit until the state machine has applied a command.',
       latencies.apply,
     ),
-    renderHistogram('raft_event_loop_delay_seconds', 'Delay of timers.', latencies.loopDelay),
-    renderGauge('raft_pending', 'Commands, reads and entries that wait on this node.', [
+    renderHistogram('raft_event_loop_delay_seconds', 'Event loop delay.', latencies.loopDelay),
+    renderGauge('raft_pending', 'Pending proposals, reads and unapplied entries on this node.', [
       [queues.proposals, { what: 'proposals' }],
       [queues.reads, { what: 'reads' }],
       [queues.applies, { what: 'applies' }],
@@ -73,7 +73,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ),
     renderGauge(
       'raft_peer_state_differs_index',
-      'First index at which the state of the peer was seen to differ from that of this node; else 0.',
+      'First index at which the state of the peer was seen to diverge from this node, or 0.',
       status.members
         .filter(({ id }) => id !== status.id)
         // `through` is the index at which the two state hashes were first seen to differ.
@@ -90,9 +90,9 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
 function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readonly string[] {
   if (process === null) return [];
   return [
-    renderCounter('process_cpu_seconds_total', 'Processor time used.', process.cpuMs / 1000),
-    renderGauge('process_resident_memory_bytes', 'Memory in use.', [[process.memoryBytes]]),
-    renderGauge('process_start_time_seconds', 'Start time since the Unix epoch.', [[(atMs - uptimeMs) / 1000]]),
+    renderCounter('process_cpu_seconds_total', 'Total CPU time used.', process.cpuMs / 1000),
+    renderGauge('process_resident_memory_bytes', 'Resident memory size.', [[process.memoryBytes]]),
+    renderGauge('process_start_time_seconds', 'Process start time, in Unix time.', [[(atMs - uptimeMs) / 1000]]),
   ];
 }
 

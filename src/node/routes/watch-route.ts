@@ -64,7 +64,7 @@ function parseSelector(query: URLSearchParams): ChangeSelector {
   const keyOrPrefix = key ?? prefix ?? '';
   // Exactly one of `key` and `prefix` must be given, and only a prefix may be empty.
   if ((key === null) === (prefix === null) || key === '' || encodeUtf8(keyOrPrefix).length > KEY_BYTES_MAX) {
-    throw new RaftError('bad-request', `A watch needs one key or one prefix, with at most ${KEY_BYTES_MAX} bytes.`, {
+    throw new RaftError('bad-request', `A watch needs either a key or a prefix, of at most ${KEY_BYTES_MAX} bytes.`, {
       suggestions: ["curl -N 'URL/raft/watch?key=greeting'", "curl -N 'URL/raft/watch?prefix='"],
     });
   }
@@ -76,5 +76,5 @@ function parseStartIndex(query: URLSearchParams): LogIndex | undefined {
   if (text === null) return undefined;
   const value = /^[0-9]{1,16}$/.test(text) ? Number(text) : 0;
   if (value >= 1 && value <= INDEX_MAX) return logIndex(value);
-  throw new RaftError('bad-request', `A watch starts at an index from 1 to ${INDEX_MAX}, not at "${text}".`);
+  throw new RaftError('bad-request', `The start index of a watch must be from 1 to ${INDEX_MAX}, not "${text}".`);
 }

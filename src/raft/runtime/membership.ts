@@ -15,7 +15,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
   const allMembers = [...voters, ...learners];
   if (voters.length === 0) {
     throw new RaftError('usage', 'A cluster needs at least one voter.', {
-      suggestions: ['Name all voters: raft config set NODE NODE NODE'],
+      suggestions: ['List all voters: raft config set NODE NODE NODE'],
     });
   }
   if (allMembers.length > MEMBERS_MAX)
@@ -25,7 +25,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
   );
   if (duplicate !== undefined) {
     throw new RaftError('usage', `Node ${duplicate.id} is listed twice.`, {
-      suggestions: ['Name each node once, as a voter or as a learner.'],
+      suggestions: ['List each node once, as a voter or as a learner.'],
     });
   }
 }

@@ -150,12 +150,12 @@ function createCommitTimeoutError(timeoutPhrase: string): RaftError {
 
 function createCommandOutcomeUnknownError(problem: string): RaftError {
   return new RaftError('outcome-unknown', `The command ${problem}. It may be committed later.`, {
-    suggestions: ['Check whether it was applied before you repeat it.'],
+    suggestions: ['Check whether it was applied before you retry it.'],
   });
 }
 
 function createChangeOutcomeUnknownError(problem: string): RaftError {
-  const message = `The membership change ${problem}: the next leader completes or reverts it.`;
+  const message = `The membership change ${problem}: the next leader will complete or revert it.`;
   return new RaftError('outcome-unknown', message, {
     suggestions: ['raft config get   # shows the members, and the progress of a change'],
   });

@@ -16,8 +16,8 @@ export function createRejectionError(reason: RejectReason): RaftError {
         suggestions: ['Send it again.'],
       });
     case 'too-many':
-      return new RaftError('too-many', 'The leader has too many waiting requests. This one was refused.', {
-        suggestions: ['Retry it later, and send fewer at a time.'],
+      return new RaftError('too-many', 'The leader has too many pending requests. This one was refused.', {
+        suggestions: ['Retry later, and send fewer requests at a time.'],
       });
     case 'disk-full':
       return new RaftError(
@@ -25,8 +25,8 @@ export function createRejectionError(reason: RejectReason): RaftError {
         'A majority of the nodes have too little free disk space for this. Nothing was written.',
         {
           suggestions: [
-            'raft status   # shows which',
-            'Free disk space there, or delete keys: deletes work until a disk is completely full.',
+            'raft status   # shows which nodes',
+            'Free disk space on those nodes, or delete keys: deletes work until a disk is completely full.',
           ],
         },
       );

@@ -179,7 +179,7 @@ function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   const next = changes[multiKeyPosition]?.index;
   if (multiKeyPosition > 0) return { changes: changes.slice(0, multiKeyPosition), next };
   throw new RaftError('unsupported', `Entry ${next} changes several keys, and this watch expects one per index.`, {
-    suggestions: [`Watch from index ${next} with together=true, or with watchBatches of the client.`],
+    suggestions: [`Watch from index ${next} with together=true, or use the client's watchBatches.`],
   });
 }
 
@@ -218,6 +218,6 @@ function createWatchNeedsLeaderError(leader: LeaderHint | undefined): RaftError 
 
 function createStoppingError(): RaftError {
   return new RaftError('stopping', 'The node is stopping.', {
-    suggestions: ['Continue on another node, from the index after the last change.'],
+    suggestions: ['Resume on another node, from the index after the last change.'],
   });
 }

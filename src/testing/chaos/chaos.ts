@@ -206,7 +206,7 @@ export class ChaosRun {
     if (errors.length > 0) return errors[0];
     if (await waitForUnanimousLeader(cluster, RECOVERY_MS_MAX)) return undefined;
     const seconds = RECOVERY_MS_MAX / 1_000;
-    return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not follow one leader.`);
+    return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not agree on a leader.`);
   }
 
   async #buildReport(runError: RaftError | undefined): Promise<ChaosReport> {
@@ -294,7 +294,7 @@ function findViolation(
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
     const { key, operations } = verdict;
-    const detail = `No order of the requests explains what clients saw of the key ${key}.`;
+    const detail = `The history of the key ${key} is not linearizable.`;
     return { kind: 'safety', detail, operations };
   }
   if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };

@@ -68,7 +68,7 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
     };
   if (choice < 11)
     return {
-      description: `${firstTarget.name} loses its vote, and gets it back`,
+      description: `${firstTarget.name} is demoted to a learner, then promoted again`,
       inject: () => ignoreFailure(setSuffrage(cluster, firstTarget, 'learner')),
       heal: () => ignoreFailure(setSuffrage(cluster, firstTarget, 'voter')),
     };
@@ -91,7 +91,7 @@ function chooseNetworkFault(
   switch (nextInteger(prng, 0, 7)) {
     case 0: {
       const delayMs = nextInteger(prng, 10, 150);
-      return [`the network takes ${delayMs} ms longer`, { cuts: [], delayMs }];
+      return [`messages are delayed by ${delayMs} ms`, { cuts: [], delayMs }];
     }
     case 1:
       return [`${firstTarget?.name} can only receive`, blockLinks((from) => from === firstTarget)];

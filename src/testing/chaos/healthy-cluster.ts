@@ -26,7 +26,7 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
   const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), TIMEOUT_MS));
   const { voters } = getStableMembership(leader);
   if (voters.length < VOTERS_MIN)
-    throw new RaftError('configuration', `Chaos needs at least ${VOTERS_MIN} voters, so that one may fail.`, {
+    throw new RaftError('configuration', `Chaos needs at least ${VOTERS_MIN} voters, so that one can fail.`, {
       suggestions: ['raft cluster add -n 2'],
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
@@ -36,7 +36,7 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
     suggestions: [
       'raft status   # shows it',
       'Start all nodes: raft cluster start',
-      'Repair the network: raft cluster heal',
+      'Heal the network: raft cluster heal',
     ],
   });
 }

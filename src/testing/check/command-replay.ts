@@ -56,7 +56,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
     // Only unacknowledged entries remain. Skip those of other sessions: other programs may use the cluster too.
     if (!sessions.has(session)) continue;
     const unansweredCount = unansweredCounts.get(command) ?? 0;
-    if (unansweredCount === 0) problem ??= `${command} is applied more often than it was sent, also at index ${index}.`;
+    if (unansweredCount === 0) problem ??= `${command} was applied more often than sent, including at index ${index}.`;
     unansweredCounts.set(command, unansweredCount - 1);
   }
   if (lost.length > 0) problem = 'Acknowledged commands are missing.';

@@ -62,7 +62,7 @@ export class CommandSampler {
     try {
       return encodeCall(this.#definition.name, name, sample(random));
     } catch (error) {
-      throw createUsageError(`The sample of ${name} fails: ${getErrorMessage(error)}`);
+      throw createUsageError(`The sample function of ${name} threw an error: ${getErrorMessage(error)}`);
     }
   }
 }

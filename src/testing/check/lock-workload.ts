@@ -110,14 +110,14 @@ export class LockWorkload {
   /** Checks that the previous lock has ended, that the fencing token grew, and that the old token is rejected. */
   async #checkFormerHolder(client: LockClient, previousLock: Lock, { name, token }: Lock): Promise<void> {
     if (previousLock.remainingMs() > 0)
-      this.violation ??= `The lock was held with the tokens ${previousLock.token} and ${token} at once.`;
+      this.violation ??= `The lock had two holders at once, with tokens ${previousLock.token} and ${token}.`;
     if (token <= previousLock.token)
-      this.violation ??= `The token of the lock went from ${previousLock.token} to ${token}.`;
+      this.violation ??= `The fencing token did not increase: it went from ${previousLock.token} to ${token}.`;
     const { applied } = await client.transaction({
       conditions: [{ lock: name, token: previousLock.token }],
       changes: [],
     });
-    if (applied) this.violation ??= `The token ${previousLock.token} was accepted after ${token} was given out.`;
+    if (applied) this.violation ??= `The token ${previousLock.token} was accepted after ${token} was issued.`;
     else this.counts.fenced++;
   }
 
@@ -136,7 +136,7 @@ export class LockWorkload {
     );
     const expect: string | null = items[0]?.value ?? null;
     recordRead({ type: 'read', value: expect });
-    if (items[0]?.value !== items[1]?.value) this.violation ??= `A client saw half of a transaction in ${pairPrefix}.`;
+    if (items[0]?.value !== items[1]?.value) this.violation ??= `A client saw a partial transaction in ${pairPrefix}.`;
     const value = `${clientNumber}.${++this.#valueCount}`;
     const unchangedConditions = keys.map((key) => (expect === null ? { key, exists: false } : { key, value: expect }));
     const changes = keys.map((key) => ({ op: 'put' as const, key, value }));

@@ -109,7 +109,7 @@ describe('a copy that is started beside the living node', () => {
     const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', '127.0.0.1:0'];
     const damaged = startRaft(run);
     onTestFinished(() => void damaged.child.kill('SIGKILL'));
-    await damaged.line(new RegExp(`Another process runs as node ${node.id}`));
+    await damaged.line(new RegExp(`Another process is running as node ${node.id}`));
     expect(await members()).toBe(before);
   });
 });

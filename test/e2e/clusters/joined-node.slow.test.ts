@@ -47,6 +47,6 @@ it('a new node with the id of one that runs is refused, and does not take its pl
   const refused = await raft(['node', 'run', ...place, '--join', node.url]);
   expect(refused).toMatchObject({
     code: 73,
-    stderr: expect.stringContaining('Another process runs as node'),
+    stderr: expect.stringContaining('Another process is running as node'),
   });
 });

@@ -31,7 +31,7 @@ async function start(cluster: TestCluster): Promise<void> {
     if (code === 0) return true;
     const { error } = JSON.parse(stdout);
     // Another process may have taken a port after this command has looked.
-    if (!/is in use|already listens/.test(error.message)) throw new Error(error.message);
+    if (!/is in use|already listen/.test(error.message)) throw new Error(error.message);
     return false;
   });
 }

@@ -26,7 +26,7 @@ describe.each([
     const second = new HttpServer({ routes: [], headers: {} });
     await expect(second.listen({ port })).rejects.toMatchObject({
       code: 'address-in-use',
-      message: `Another process already listens on 127.0.0.1:${port}.`,
+      message: `Another process is already listening on 127.0.0.1:${port}.`,
       suggestions: [expect.stringContaining(`:${port}`), expect.any(String)],
     });
   });

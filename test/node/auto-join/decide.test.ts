@@ -42,10 +42,10 @@ describe('a node with an unspent token', () => {
 
   it.each([
     ['http://n3:1 does not answer', [empty('1'), empty('2'), silent('3')]],
-    ['http://n4:1, an address of --join, does not answer', [...allEmpty, silent('4')]],
+    ['http://n4:1 (from --join) does not answer', [...allEmpty, silent('4')]],
     ['http://n3:1 is not node 3', [empty('1'), empty('2'), { ...empty('2'), url: urlOf('3') }]],
     ['node 2 has different --peers', [empty('1'), empty('2', 't2', OTHER_PEERS), empty('3')]],
-    ['another process runs as node 1', [empty('1', 'other'), empty('2'), empty('3')]],
+    ['another process is running as node 1', [empty('1', 'other'), empty('2'), empty('3')]],
     ['different clusters', [empty('1'), withData('2', clusterId), withData('3', 'other')]],
   ])('waits: %s', (reason, answers) => {
     expect(decideBootstrap(node('1'), answers)).toEqual(waiting(reason));

@@ -152,13 +152,13 @@ const STEPS: Readonly<Record<string, () => Promise<void>>> = {
     const log = join(getDataDir(2), 'log');
     for (const name of readdirSync(log)) writeFileSync(join(log, name), 'not a log segment');
     await createPods(2);
-    await waitForLog(2, /copy everything again.*the old data is in/s);
+    await waitForLog(2, /copy the data from the other nodes again.*the old data is in/s);
   },
   'pod 0 empty and cut off': async () => {
     await set.loseVolume(0);
     await set.create(0, { isCutOff: true });
     set.publishNames();
-    await waitForLog(0, /waits for a leader or for all initial members/);
+    await waitForLog(0, /needs a leader or all initial members/);
     await waitForWrite();
     assert(!existsSync(join(getDataDir(0), 'node.json')));
     set.reconnect(0);

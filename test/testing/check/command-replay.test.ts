@@ -45,7 +45,7 @@ it('reports an acknowledged command that the log lacks', () => {
 it('reports a doubled command, unless one without a response explains it', () => {
   const { sent, check } = runNode([1, 2]);
 
-  expect(check({ sent: [sent[0]] }).problem).toMatch(/more often than it was sent, also at index 2/);
+  expect(check({ sent: [sent[0]] }).problem).toMatch(/more often than sent, including at index 2/);
   expect(check({ sent: [sent[0], { ...sent[1], result: null }] }).problem).toBeUndefined();
 });
 

@@ -6,11 +6,11 @@ import { string } from './schema-builders.ts';
 import { errorBody, SCHEMAS } from './schemas.ts';
 
 const API_DESCRIPTION =
-  'Send requests to any node: a follower forwards them to the leader. Messages between nodes are left out. ' +
+  'Send requests to any node: a follower forwards them to the leader. Peer-to-peer endpoints are not listed. ' +
   'docs/reference/http.md has examples.';
 
 const TOKEN_DESCRIPTION =
-  'Only with TLS, and only for callers without a client certificate: `raft tls issue NAME --role ROLE --token`.';
+  'For TLS callers without a client certificate. Create a token with `raft tls issue NAME --role ROLE --token`.';
 
 const NOT_MODIFIED = '304';
 

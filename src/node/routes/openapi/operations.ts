@@ -61,15 +61,15 @@ function defineHeaderParameter(name: string, description: string, schema: Schema
 
 const CONSISTENCY_PARAMETER = defineQueryParameter(
   'consistency',
-  '`stale` reads what this node has applied.',
+  '`stale` reads the local state of this node, which may be behind the leader.',
   enumeration('linearizable', 'stale'),
 );
 
 /** The session headers, which ensure that a command is applied only once even if it is retried. */
 const SESSION_PARAMETERS: readonly OperationParameter[] = [
   defineHeaderParameter(HEADERS.session, 'The id of a session: 32 hexadecimal digits. Send all four headers or none.'),
-  defineHeaderParameter(HEADERS.sequence, 'The number of the command in its session, from 1.', integer),
-  defineHeaderParameter(HEADERS.acknowledged, 'The lowest number without a response so far.', integer),
+  defineHeaderParameter(HEADERS.sequence, 'The sequence number of the command in its session, starting at 1.', integer),
+  defineHeaderParameter(HEADERS.acknowledged, 'The lowest sequence number still awaiting a response.', integer),
   defineHeaderParameter(HEADERS.sessionOpened, '`lastApplied` of a node when the session began.', integer),
 ];
 
@@ -104,13 +104,13 @@ const KEY_PARAMETER: OperationParameter = {
   name: 'key',
   in: 'path',
   required: true,
-  description: 'Any text. Slashes may be sent as they are or as `%2F`.',
+  description: 'The key. Slashes can be sent unescaped or as `%2F`.',
   schema: string,
 };
 
 const IF_MATCH_PARAMETER = defineHeaderParameter(
   'If-Match',
-  'Only if the item still has this `ETag`; `*`: only if there is an item.',
+  'Proceed only if the item has this `ETag`. `*` matches any existing item.',
 );
 
 const COMMON_COMMAND_FIELDS = {
@@ -121,17 +121,17 @@ const COMMON_COMMAND_FIELDS = {
   errors: WRITE_ERRORS,
 };
 
-const BAD_WRITE_DESCRIPTION = '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
+const BAD_WRITE_DESCRIPTION = '`bad-request`. Also returned for unsupported query parameters, such as `cas` or `ttl`.';
 
 /** The client API by method and path. A parameter at the end of a path matches the entire rest of the path. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /kv': {
     id: 'listItems',
     tag: 'items',
-    summary: 'List items in the order of their keys.',
+    summary: 'List items, sorted by key.',
     parameters: [
-      defineQueryParameter('prefix', 'Only keys that begin with this.'),
-      defineQueryParameter('after', 'Only keys after this one.'),
+      defineQueryParameter('prefix', 'Return only keys with this prefix.'),
+      defineQueryParameter('after', 'Return only keys that sort after this key.'),
       defineQueryParameter('limit', 'The maximum number of items.', integer),
       CONSISTENCY_PARAMETER,
     ],
@@ -146,15 +146,15 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       KEY_PARAMETER,
       CONSISTENCY_PARAMETER,
       IF_MATCH_PARAMETER,
-      defineHeaderParameter('If-None-Match', 'Only if the item has another `ETag`.'),
+      defineHeaderParameter('If-None-Match', 'Return the value only if the item has a different `ETag`.'),
     ],
     response: TEXT_CONTENT,
     responseHeaders: ['ETag'],
     errors: READ_ERRORS,
     extraStatuses: {
-      304: 'The item still has the `ETag` of `If-None-Match`.',
+      304: 'Not modified: the `ETag` of the item matches `If-None-Match`.',
       404: 'There is no such key.',
-      412: '`If-Match` does not hold.',
+      412: 'The `ETag` of the item does not match `If-Match`.',
     },
   },
   'PUT /kv/{key}': {
@@ -164,14 +164,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [
       KEY_PARAMETER,
       IF_MATCH_PARAMETER,
-      defineHeaderParameter('If-None-Match', '`*`: only if there is no item.'),
+      defineHeaderParameter('If-None-Match', 'Set to `*` to write only if the key does not exist.'),
       ...SESSION_PARAMETERS,
     ],
     body: TEXT_CONTENT,
     response: toJsonContent(schemas.writeResult),
     responseHeaders: ['ETag'],
     errors: WRITE_ERRORS,
-    extraStatuses: { 400: BAD_WRITE_DESCRIPTION, 412: 'The condition does not hold. Nothing was written.' },
+    extraStatuses: { 400: BAD_WRITE_DESCRIPTION, 412: 'The precondition failed. Nothing was written.' },
   },
   'DELETE /kv/{key}': {
     id: 'deleteItem',
@@ -183,7 +183,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     extraStatuses: {
       400: BAD_WRITE_DESCRIPTION,
       404: 'There is no such key.',
-      412: 'The condition does not hold. Nothing was deleted.',
+      412: 'The precondition failed. Nothing was deleted.',
     },
   },
   'POST /raft/command': {
@@ -195,7 +195,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/sessioncommand': {
     ...COMMON_COMMAND_FIELDS,
     id: 'sendSessionCommand',
-    summary: 'Apply a command in a session, so that it is safe to repeat.',
+    summary: 'Apply a command in a session, so that it is safe to retry.',
     parameters: SESSION_PARAMETERS.map((parameter) => ({ ...parameter, required: true })),
   },
   'POST /raft/commands': {
@@ -236,14 +236,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /raft/watch': {
     id: 'watchKeys',
     tag: 'commands',
-    summary: 'Watch a key, or all keys with a prefix. The response is a stream that does not end.',
+    summary: 'Watch a key, or all keys with a prefix. The response is a long-lived stream.',
     parameters: [
-      defineQueryParameter('key', 'Either this or `prefix`.'),
-      defineQueryParameter('prefix', 'Either this or `key`.'),
+      defineQueryParameter('key', 'The key to watch. Set either `key` or `prefix`.'),
+      defineQueryParameter('prefix', 'The key prefix to watch. Set either `key` or `prefix`.'),
       defineQueryParameter('from', 'The first index to report. Required on all nodes but the leader.', integer),
       defineQueryParameter(
         'together',
-        '`true`: accept several changes with the same index. All but the last have `more`.',
+        'Set to `true` to accept several changes with the same index. All but the last have the field `more`.',
       ),
     ],
     response: toNdjsonContent(schemas.watchLine),
@@ -252,14 +252,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /raft/snapshot': {
     id: 'getSnapshot',
     tag: 'cluster',
-    summary: 'The state as a snapshot file.',
+    summary: 'Download a snapshot of the state.',
     response: BYTES_CONTENT,
     errors: [...LEADER_ERRORS, 'unsupported'],
   },
   'GET /raft/log': {
     id: 'getLog',
     tag: 'cluster',
-    summary: 'Committed entries of this node, as frames.',
+    summary: 'Download the committed entries of this node, as log frames.',
     parameters: [defineQueryParameter('from', 'The first index. Default: 1.', integer)],
     response: BYTES_CONTENT,
     errors: ['bad-request', 'compacted'],
@@ -267,26 +267,26 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /raft/status': {
     id: 'getStatus',
     tag: 'cluster',
-    summary: 'The status of the node, and the cluster from its point of view.',
+    summary: 'Get the status of this node and its view of the cluster.',
     response: toJsonContent(schemas.nodeStatus),
     errors: [],
   },
   'GET /raft/stats': {
     id: 'getStats',
     tag: 'cluster',
-    summary: 'The status of the node, with measurements and recent events.',
+    summary: 'Get the status of this node, with statistics and recent events.',
     response: toJsonContent(schemas.nodeReport),
     errors: [],
   },
   'GET /raft/peer': {
     id: 'getPeer',
     tag: 'cluster',
-    summary: 'The stats of another member, as this node receives them.',
+    summary: 'Get the statistics of another member through this node.',
     parameters: [{ ...defineQueryParameter('id', 'The id of the member.'), required: true }],
     response: toJsonContent(schemas.probeResult),
     errors: ['bad-request'],
   },
-  'GET /raft/id': { id: 'getId', tag: 'cluster', summary: 'The id of the node.', response: TEXT_CONTENT, errors: [] },
+  'GET /raft/id': { id: 'getId', tag: 'cluster', summary: 'Get the node id.', response: TEXT_CONTENT, errors: [] },
   'POST /raft/configuration': {
     id: 'setMembers',
     tag: 'cluster',
@@ -308,7 +308,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/transfer': {
     id: 'transferLeadership',
     tag: 'cluster',
-    summary: 'Make another node the leader.',
+    summary: 'Transfer leadership to another node.',
     body: toJsonContent(schemas.transferRequest),
     response: toJsonContent(schemas.transferResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'change-in-progress', 'unsupported', 'outcome-unknown'],
@@ -323,7 +323,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/reserve': {
     id: 'reserveStop',
     tag: 'cluster',
-    summary: 'Reserve the stop of a node. Only the leader accepts this.',
+    summary: 'Reserve permission to stop a node. Only the leader accepts this.',
     body: toJsonContent(schemas.reservationRequest),
     response: toJsonContent(schemas.reservationResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
@@ -331,21 +331,21 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /metrics': {
     id: 'getMetrics',
     tag: 'monitoring',
-    summary: 'Metrics for Prometheus.',
+    summary: 'Get Prometheus metrics.',
     response: TEXT_CONTENT,
     errors: [],
   },
   'GET /livez': {
     id: 'isLive',
     tag: 'monitoring',
-    summary: 'Whether the process responds.',
+    summary: 'Check liveness: whether the process responds.',
     response: TEXT_CONTENT,
     errors: [],
   },
   'GET /readyz': {
     id: 'isReady',
     tag: 'monitoring',
-    summary: 'Whether the node can answer a linearizable read now.',
+    summary: 'Check readiness: whether the node can serve a linearizable read.',
     response: TEXT_CONTENT,
     errors: [],
     extraStatuses: { 503: 'The node is not ready.' },
@@ -353,7 +353,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /openapi.json': {
     id: 'getDescription',
     tag: 'monitoring',
-    summary: 'This description.',
+    summary: 'Get this OpenAPI document.',
     response: toJsonContent({ type: 'object' }),
     errors: [],
   },

@@ -28,7 +28,7 @@ import {
 } from './schema-builders.ts';
 
 /** A node id is a string, because many ids exceed 2^53. */
-const id = annotate('An integer up to 2^64-1 in decimal.', string);
+const id = annotate('An unsigned 64-bit integer as a decimal string.', string);
 
 const lockState = object<LockState>({
   name: string,
@@ -40,16 +40,16 @@ const lockState = object<LockState>({
 const denial = annotate(
   'Why TLS, a certificate or a token was not accepted.',
   object<Denial>({
-    cause: annotate('Later versions may have other causes.', string),
-    limitMs: optional(annotate('When the validity ends or begins, in milliseconds since 1970.', integer)),
+    cause: annotate('Later versions may add causes.', string),
+    limitMs: optional(annotate('When the credential expired or becomes valid, in Unix ms.', integer)),
   }),
 );
 
 const error = object<ErrorBody['error']>({
-  code: annotate('Stable, unlike the message. Later versions may have other codes.', string),
+  code: annotate('A stable error code; the message may change. Later versions may add codes.', string),
   message: string,
-  suggestions: annotate('What to do next, one line each.', array(string)),
-  leader: optional(annotate('Missing if no leader is known.', object({ id, url: optional(string) }))),
+  suggestions: annotate('Suggested next steps, one line each.', array(string)),
+  leader: optional(annotate('Omitted if no leader is known.', object({ id, url: optional(string) }))),
   denial: optional(denial),
 });
 
@@ -236,7 +236,7 @@ export const membershipRequest = object({
 
 export const setConfigurationRequest = object({ peers: array(peerAddress) });
 
-export const transferRequest = object({ target: annotate('Null for the best candidate.', nullable(id)) });
+export const transferRequest = object({ target: annotate('Null selects the best candidate.', nullable(id)) });
 
 export const transferResult = object<TransferResult>({ leaderId: id });
 
@@ -249,7 +249,7 @@ export const reservationRequest = object<ReservationRequest>({
 });
 
 export const reservationResult = object<ReservationResult>({
-  index: annotate('Null if it is refused.', nullable(integer)),
+  index: annotate('Null if the reservation was refused.', nullable(integer)),
   reserved: array(id),
   unready: array(id),
 });
