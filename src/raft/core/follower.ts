@@ -111,7 +111,7 @@ function checkSupportedOrHalt(draft: Draft, entries: readonly Entry[]): boolean 
     if (unknownKind === undefined && level <= levelMax) continue;
     const description =
       unknownKind === undefined
-        ? `an entry that raises the level of the cluster to ${level}, and this program knows ${levelMax},`
+        ? `an entry that raises the cluster level to ${level} (this node supports up to ${levelMax})`
         : `an entry of an unknown kind (${unknownKind})`;
     draft.halt = { reason: 'unknown-entry-kind', message: `The leader sent ${description} at index ${entry.index}` };
     return false;

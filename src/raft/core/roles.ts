@@ -140,7 +140,7 @@ function describeStepDown(reason: StepDownReason): string {
     case 'quorum-lost':
       return 'it lost contact with a majority';
     case 'disk-stalled':
-      return 'its disk took too long';
+      return 'a disk write took too long';
     case 'outdated':
       return 'its data is outdated';
     case 'removed':

@@ -18,7 +18,7 @@ export class ApplyError extends RaftError {
   constructor(index: LogIndex, { behavior, advice, cause }: ApplyFault) {
     super(
       'machine-error',
-      `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is fixed.`,
+      `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and will fail again after a restart until apply is fixed.`,
       {
         suggestions: [advice, 'Then restart the servers. Do not send the command again: they apply it from the log.'],
         cause,

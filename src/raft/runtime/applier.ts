@@ -137,7 +137,7 @@ export class Applier {
         if (bytesSinceYield < BYTES_BETWEEN_YIELDS) continue;
         bytesSinceYield = 0;
         await this.#yieldToEventLoop();
-        if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it read its state.');
+        if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it was reading its state.');
       }
     } finally {
       this.#liveReaderCount--;
@@ -277,8 +277,8 @@ export class Applier {
 }
 
 function createTooManyReadsError(): RaftError {
-  return new RaftError('too-many', 'This node has too many waiting reads. This one was refused.', {
-    suggestions: ['Retry it later, and send fewer at a time.'],
+  return new RaftError('too-many', 'This node has too many pending reads. This one was refused.', {
+    suggestions: ['Retry later, and send fewer reads at a time.'],
   });
 }
 

@@ -113,7 +113,7 @@ export class PeerRequests implements TransportHandlers {
     const { core, onFailure } = this.#deps;
     const error = new RaftError('configuration', `This node cannot work with node ${peer}: ${reason}.`, {
       suggestions: [
-        'If one of them runs an older version, upgrade it.',
+        'If either node runs an older version, upgrade it.',
         'Otherwise give every node the same --peers and the same --cluster-id.',
       ],
     });
@@ -131,7 +131,7 @@ export class PeerRequests implements TransportHandlers {
 function createDuplicateNodeError(reason: string): RaftError {
   return new RaftError('already-running', `This node cannot continue under its id: ${reason}.`, {
     suggestions: [
-      'One of the two runs on a copy of the data, which must never be started: it could vote twice.',
+      'One of the two processes uses a copy of the data directory. Never start a copy: the node could vote twice.',
       'If the copy is here, delete its directory. Otherwise stop the other process, and start this one again.',
     ],
   });

@@ -39,6 +39,6 @@ function suggestDiskFix(systemCode: string | undefined, path: string): string {
     case 'ENFILE':
       return 'Raise the limit on open files (ulimit -n).';
     default:
-      return `Check the disk of ${path} (dmesg | tail). After a failed write, do not trust its content.`;
+      return `Check the disk of ${path} (dmesg | tail). After a failed write, do not trust its contents.`;
   }
 }

@@ -138,8 +138,8 @@ function buildStartupState(storedState: HardStateRecord, scanned: ScannedLog, wa
   if (tornTail?.maybeAcknowledged === true) {
     const lastTruncatedIndex = getLastTruncatedIndex(scanned);
     warnings.push(
-      `Entry ${lastTruncatedIndex} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
-        'lead, and votes only for nodes that are at least as up to date, until it has received this entry again.',
+      `Entry ${lastTruncatedIndex} had an invalid checksum and was removed, but may have been acknowledged. The node will not ` +
+        'become leader, and votes only for nodes that are at least as up to date, until it has received this entry again.',
     );
     if (lastTruncatedIndex > state.abstainThrough) state = { ...state, abstainThrough: lastTruncatedIndex };
   }

@@ -56,15 +56,15 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
   if (hello.clusterId !== selfHello.clusterId)
     return refuse(
       'foreign',
-      `${senderLabel} belongs to cluster ${hello.clusterId}, this node to ${selfHello.clusterId}`,
+      `${senderLabel} belongs to cluster ${hello.clusterId}, but this node belongs to ${selfHello.clusterId}`,
     );
   if (hello.format !== selfHello.format)
-    return refuse('foreign', `${senderLabel} uses data format ${hello.format}, this node format ${selfHello.format}`);
+    return refuse('foreign', `${senderLabel} uses data format ${hello.format}, not ${selfHello.format}`);
   if ((hello.levelMax ?? 0) < clusterLevel)
     return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
   if (!canMachinesMix(hello.machine ?? UNNAMED_MACHINE, selfHello.machine ?? UNNAMED_MACHINE))
     return refuse('foreign', describeMachineDifference(hello, selfHello));
-  if (hello.id === selfHello.id) return refuse('twin', `another process runs as ${senderLabel}`);
+  if (hello.id === selfHello.id) return refuse('twin', `another process is running as ${senderLabel}`);
 
   // Check for older data before membership: a removed node may have been restarted on a copy from before its removal.
   const isRestarted = remembered?.incarnation === hello.incarnation && remembered.run !== hello.run;
@@ -127,7 +127,7 @@ function hasOlderData(hello: Hello, remembered: RememberedPeer): boolean {
 
 export function describeMachineDifference({ id, machine }: Hello, self: Hello): string {
   const selfText = self.machine === null ? 'an unnamed one' : `"${self.machine}"`;
-  return `node ${id} runs ${machine === null ? 'an unnamed machine' : `the machine "${machine}"`}, this node ${selfText}`;
+  return `node ${id} runs ${machine === null ? 'an unnamed machine' : `the machine "${machine}"`}, but this node runs ${selfText}`;
 }
 
 function refuse(problem: AdmissionProblem, reason: string): Admission {

@@ -89,7 +89,7 @@ export class DataFindings {
 /** Returns the warning that an initial member logs about a deferred `replaced` finding. */
 export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string {
   return (
-    `Node ${peerId}, which is not an initial member, has seen another data directory of this node. ` +
-    `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, let it run, because this node has lost its data: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `Node ${peerId}, which is not an initial member, has seen this node with a different data directory. ` +
+    `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, leave it running: this node has lost its data and must rejoin: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
   );
 }

@@ -297,7 +297,7 @@ export class PeerTransport implements Transport {
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
     if (hello.machine !== this.#options.machine) {
       const difference = describeMachineDifference(hello, this.#getSelfHello());
-      this.#warnOnce(`The machines may differ: ${difference}. If they do, clients get wrong answers.`);
+      this.#warnOnce(`State machines may differ: ${difference}. If they do, clients get wrong answers.`);
     }
     if (!isNewProcess) return;
     memory.save();

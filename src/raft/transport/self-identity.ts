@@ -85,7 +85,7 @@ export class SelfAddressChecker {
     greet({ id: self.id, url }, (hello) => {
       if (hello?.run === self.run || urlSet !== this.#urls) return;
       if (hello?.id === self.id && hello.clusterId === self.clusterId)
-        onDuplicateProcess(`another process runs as node ${self.id} at ${url}`);
+        onDuplicateProcess(`another process is running as node ${self.id} at ${url}`);
       else if (attempt === SELF_ADDRESS_ATTEMPTS && url === currentUrl) onUnreachable(url);
       clock.after(SELF_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, urlSet));
     });

@@ -230,7 +230,7 @@ class Simulation implements LivenessContext {
     stopClients.abort();
     if (this.#phase === 'stuck')
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
-    await this.#requireProgress('progress', 'the clients end', haveClientsFinished);
+    await this.#requireProgress('progress', 'the clients finish', haveClientsFinished);
     if (storeModel !== undefined) {
       await this.#requireProgress(
         'progress',
@@ -268,7 +268,7 @@ class Simulation implements LivenessContext {
     const plan = planFaults(seed, durationMs, hasUpgrades);
     const unknownFault = faults?.find((number) => number > plan.length);
     if (unknownFault !== undefined)
-      throw createUsageError(`Seed ${seed} has ${plan.length} faults, and no fault ${unknownFault}.`);
+      throw createUsageError(`Seed ${seed} has ${plan.length} faults, so there is no fault ${unknownFault}.`);
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
         this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
@@ -324,7 +324,7 @@ class Simulation implements LivenessContext {
     for (const { id, server } of this.cluster.nodes) {
       const [difference] = server?.isRunning === true ? server.stats().differences : [];
       if (difference !== undefined)
-        this.#failSafety('State Machine Safety', `node${id} reports that node${difference.id} has another state`);
+        this.#failSafety('State Machine Safety', `node${id} reports that node${difference.id} has a different state`);
     }
   }
 
@@ -415,7 +415,7 @@ class Simulation implements LivenessContext {
       this.#fail(
         'liveness',
         property,
-        `${expectation}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodeStatuses(responsibleNodes)}`,
+        `${expectation}: timed out after ${RECOVERY_MS_MAX / 1_000} s. ${describeNodeStatuses(responsibleNodes)}`,
       );
   }
 
@@ -451,7 +451,7 @@ class Simulation implements LivenessContext {
     if (verdict.type === 'violated')
       this.#failSafety(
         'linearizability',
-        `no order of the requests explains what clients saw of ${verdict.key}, at the latest with ${JSON.stringify(verdict.operations.at(-1))}`,
+        `the history of ${verdict.key} is not linearizable, up to and including ${JSON.stringify(verdict.operations.at(-1))}`,
       );
     return verdict.type === 'undecided' ? null : verdict.type === 'linearizable';
   }

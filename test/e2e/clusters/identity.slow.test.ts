@@ -85,7 +85,7 @@ describe('a copy that is started beside the living node', () => {
     const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', `127.0.0.1:${port}`];
     const refused = await raft(run);
     expect(refused.code).toBe(73);
-    expect(refused.stderr).toContain(`another process runs as node ${node.id} at ${node.url}`);
+    expect(refused.stderr).toContain(`another process is running as node ${node.id} at ${node.url}`);
     await put(cluster, 'after');
     await cluster.settle();
     expect((await cluster.client.status(node.url)).isOutdated).toBe(false);

@@ -41,8 +41,8 @@ it(`nodes that are killed while they take, send and install snapshots lose nothi
   await cluster.settle();
   expect(await writers.missing(), again).toEqual([]);
   const outputs = cluster.nodes.map((node) => cluster.outputOf(node)).join('\n');
-  expect(outputs).toContain('saved a snapshot of the state');
-  expect(outputs).toContain('received a snapshot of the state');
+  expect(outputs).toContain('saved a snapshot at index');
+  expect(outputs).toContain('received a snapshot at index');
 });
 
 /** Clients that write large values over each other, so that the log grows and the state does not. */

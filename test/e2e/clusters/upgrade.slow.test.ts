@@ -86,7 +86,7 @@ it.runIf(hasReleaseHistory).each([
 
   const joined = await cluster.join(member);
 
-  expect(cluster.outputOf(joined)).toContain('received a snapshot of the state');
+  expect(cluster.outputOf(joined)).toContain('received a snapshot');
   const client = createClient({ servers: [joined.url] });
   const answer = await client.query('get color', { consistency: 'stale' });
   client.close();

@@ -25,7 +25,7 @@ it('runs the chosen faults only', async () => {
 it('refuses a fault that a seed does not have, also in another process', async () => {
   const { code, stderr } = await raft(['simulate', '--seeds', '1..2', '--jobs', '2', '--faults', '9999']);
 
-  expect([code, stderr]).toEqual([2, expect.stringMatching(/and no fault 9999\.\n$/)]);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/so there is no fault 9999\.\n$/)]);
 });
 
 it('reports no violation if there is no room for the temporary files of a disaster', async () => {
@@ -84,7 +84,7 @@ describe('--machine', () => {
       'uses random numbers',
       '+= amount',
       '+= amount + Math.random()',
-      /has another state than .*: its snapshot is \[[\d.,]+\], not \[/,
+      /has a different state from .*: its snapshot is \[[\d.,]+\], not \[/,
     ],
     ['reads the clock at its start', '100, 100]', '100, Date.now()]', /its snapshot is \[.*,\d{13}\], not/],
     ['restores too little', 'balances = decode(snapshot);', '', /restored from snapshot \d+/],

@@ -160,7 +160,7 @@ it('a copy that is started beside the living node stops, and the others go on wi
   ask(copy, '1');
   ask(two, '1');
   await world.pass(1);
-  expect(copy.heard).toContainEqual('twin at 2: another process runs as node 2 at http://2');
+  expect(copy.heard).toContainEqual('twin at 2: another process is running as node 2 at http://2');
   expect(copy.heard).toContain('outdated says 1');
   expect(two.heard.at(-1)).toBe('answer of 1');
   expect(two.heard).not.toContain('outdated says 1');
@@ -418,7 +418,7 @@ describe('a member that comes back at another address', () => {
     ask(copy, '1');
     ask(two, '1');
     await world.pass(1);
-    expect(copy.heard).toContain('twin at 2: another process runs as node 2 at http://2');
+    expect(copy.heard).toContain('twin at 2: another process is running as node 2 at http://2');
     expect(one.heard.filter((text) => text === 'preVote of 2')).toHaveLength(1);
     expect(two.heard).toContain('answer of 1');
   });

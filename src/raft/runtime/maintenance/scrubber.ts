@@ -41,7 +41,7 @@ export class Scrubber {
         await this.#scrubLog();
         // `scrub` returns false if the snapshot was damaged.
         if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
-        logger.warn('The newest snapshot is damaged. The node saves another one.');
+        logger.warn('The newest snapshot is damaged. The node will save a new one.');
         snapshotter.replaceDamaged();
       }
     } catch (error) {

@@ -78,11 +78,11 @@ export class SnapshotTransfer {
     if ((snapshot?.level ?? 0) > core.options.levelMax)
       throw createOtherVersionError(`Could not read the leader's snapshot ${index}`);
     if (snapshot?.clusterId === clusterId) {
-      logger.info(`received a snapshot of the state after entry ${index}: ${offset} bytes`);
+      logger.info(`received a snapshot at index ${index}: ${offset} bytes`);
       driver.enqueue({ type: 'snapshotReceived', snapshot });
       return offset;
     }
-    logger.warn(`The snapshot of the state after entry ${index} arrived damaged. It is requested again.`);
+    logger.warn(`The received snapshot at index ${index} is damaged. Requesting it again.`);
     return 0;
   }
 }

@@ -127,13 +127,13 @@ export class Snapshotter {
       this.#lastSnapshotBytes = bytes;
       this.#appliedBytesAtSnapshot = appliedBytes;
       await freeSpace.measure();
-      logger.info(`saved a snapshot of the state after entry ${position.index}: ${bytes} bytes`);
+      logger.info(`saved a snapshot at index ${position.index}: ${bytes} bytes`);
       driver.enqueue({ type: 'snapshotSaved', snapshot, coveredThrough });
     } catch (error) {
       // This is not fatal: the log still contains all entries.
       this.#hasFailed = true;
       const { code, message } = toRaftError(error);
-      if (code !== 'stopping') logger.warn(`The snapshot after entry ${position.index} was not saved: ${message}`);
+      if (code !== 'stopping') logger.warn(`The snapshot at index ${position.index} was not saved: ${message}`);
     } finally {
       this.#isSaving = false;
     }

@@ -141,9 +141,9 @@ export function describeCoreEvent(event: CoreEvent): string {
     case 'leader':
       return `node ${event.leaderId} is the leader of term ${event.term}`;
     case 'caughtUp':
-      return `recovered the lost entries up to index ${event.index}: this node can lead again`;
+      return `recovered the lost entries up to index ${event.index}: this node can become leader again`;
     case 'outdated':
-      return `node ${event.by} has seen newer data from this node: this node does not vote`;
+      return `node ${event.by} has seen newer data from this node: this node will not vote`;
     case 'configuration':
       return `using the configuration at index ${event.index}: ${formatConfiguration(event.configuration)}`;
     case 'removed':
@@ -166,6 +166,6 @@ function formatIds(members: readonly Member[]): string {
 export function describeOutdatedData(dataDir = 'DIR'): string {
   return (
     'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
-    `that it no longer has. The node does not vote until it rejoins: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `that it no longer has. The node will not vote until it rejoins: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
   );
 }

@@ -114,7 +114,7 @@ export class StateHashes {
     const lastMatchIndex = this.#lastMatchingIndexes.get(peerId) ?? INDEX_ZERO;
     this.#differences.set(peerId, { id: peerId, after: lastMatchIndex, through: firstMismatchIndex });
     this.#logger.warn(
-      `The state of node ${peerId} differs from the state here: a command from ${lastMatchIndex + 1} to ${firstMismatchIndex} behaved differently.`,
+      `The state of node ${peerId} has diverged from this node: a command between index ${lastMatchIndex + 1} and ${firstMismatchIndex} behaved differently.`,
     );
   }
 }

@@ -63,10 +63,10 @@ function describeDifference(current: AppliedCommand, first: AppliedCommand): str
   if (current.level !== first.level || !areBytesEqual(current.command, first.command))
     return `at index ${current.index}, ${describeMismatch(({ command, level }) => `applies ${escapeBytes(command)} at level ${level}`)}`;
   if (!areBytesEqual(current.response, first.response))
-    return `to the command ${escapeBytes(current.command)} at index ${current.index}, ${describeMismatch(({ response }) => `responds ${escapeBytes(response)}`)}`;
+    return `for the command ${escapeBytes(current.command)} at index ${current.index}, ${describeMismatch(({ response }) => `responds ${escapeBytes(response)}`)}`;
   if (current.stateHash === undefined || first.stateHash === undefined || current.stateHash === first.stateHash)
     return undefined;
-  return `after the command ${escapeBytes(current.command)} at index ${current.index}, ${describeNode(current)} has another state than ${describeNode(first)}${describeStateDifference(current, first)}`;
+  return `after the command ${escapeBytes(current.command)} at index ${current.index}, ${describeNode(current)} has a different state from ${describeNode(first)}${describeStateDifference(current, first)}`;
 }
 
 /** Returns excerpts of both states around their first difference, as a suffix for the violation message. */

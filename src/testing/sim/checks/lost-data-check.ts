@@ -57,15 +57,15 @@ export class LostDataCheck implements Tap {
     return (response) => {
       report.state = 'promised';
       if ('candidateId' in request && 'voteGranted' in response && response.voteGranted)
-        this.#fail(`votes for node${request.candidateId} after node${report.reporterId} has found that it lost data`);
+        this.#fail(`votes for node${request.candidateId} after node${report.reporterId} reported that it lost data`);
     };
   }
 
   /** Call this periodically while the node runs unpaused. After a report, it must step down by the second call. */
   checkStatus({ role, isOutdated }: ServiceStatus): void {
-    if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
+    if (isOutdated && !this.#node.hasLostData) this.#fail('is marked as outdated, but has lost no data');
     if (this.#knewOfLossAtLastPoll && role !== 'follower')
-      this.#fail(`is a ${role} after node${this.#lossReport?.reporterId} has found that it lost data`);
+      this.#fail(`is a ${role} after node${this.#lossReport?.reporterId} reported that it lost data`);
     this.#knewOfLossAtLastPoll = this.knowsOfDataLoss;
   }
 }

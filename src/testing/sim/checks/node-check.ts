@@ -80,7 +80,7 @@ export class NodeCheck implements Tap {
     durable.pendingWrite = batch;
     if (batch.entries.length > 0 || batch.snapshot !== undefined) this.#lastPositionBeforeTruncation = undefined;
     if (batch.hardState?.abstainThrough === 0 && durable.lastIndex < abstainThrough)
-      this.#fail('durability', `forgets that it has cut entry ${abstainThrough} before it has it again`);
+      this.#fail('durability', `forgets that it truncated entry ${abstainThrough} before it has recovered it`);
     this.#termCheck.onEntries(this.#node.id, durable, batch.entries);
   }
 
@@ -134,7 +134,7 @@ export class NodeCheck implements Tap {
 
   #checkVote({ term, candidateId, lastLogIndex, lastLogTerm }: RequestVote, lastPositionAtRequest: LogPosition): void {
     const voteText = `votes for node${candidateId} in term ${term}`;
-    if (!this.#isVoteDurable(term, candidateId)) this.#fail('durability', `${voteText} before that is on its disk`);
+    if (!this.#isVoteDurable(term, candidateId)) this.#fail('durability', `${voteText} before the vote is on its disk`);
     const candidateLastPosition = { index: lastLogIndex, term: lastLogTerm };
     const isForOtherNode = candidateId !== this.#node.id;
     if (
@@ -149,7 +149,7 @@ export class NodeCheck implements Tap {
     )
       this.#fail(
         'Leader Completeness',
-        `${voteText}, which lacks entry ${this.#lastPositionBeforeTruncation.index} that it has cut`,
+        `${voteText}, whose log lacks entry ${this.#lastPositionBeforeTruncation.index}, which the voter truncated`,
       );
     this.#termCheck.onVote(this.#node.id, term, candidateId);
   }

@@ -49,6 +49,6 @@ export class RequestCheck {
   }
 
   #failRejectedButApplied(text: string, index: number): void {
-    this.#fail('responses', `${text} is reported as not done, and applied at index ${index}`);
+    this.#fail('responses', `${text} is reported as not applied, but was applied at index ${index}`);
   }
 }

@@ -72,13 +72,13 @@ export class TermCheck {
     record.commitIndex = Math.max(commitIndex, leaderCommit);
     if (leaderCommit <= commitIndex) return;
     const commitText = `node${id} commits entry ${leaderCommit} in term ${term}`;
-    if (leaderCommit < leader.firstIndex) this.#fail('commit rule', `${commitText}, which is of an earlier term`);
+    if (leaderCommit < leader.firstIndex) this.#fail('commit rule', `${commitText}, but it is from an earlier term`);
     const hasEntry = (node: NodeId) =>
       node === id
         ? durable.hasEntry({ index: leaderCommit, term })
         : (record.matchIndexes.get(node) ?? 0) >= leaderCommit;
     if (!this.#isQuorum(record, leaderCommit, hasEntry))
-      this.#fail('commit rule', `${commitText}, which no majority has on disk`);
+      this.#fail('commit rule', `${commitText}, but no majority has it on disk`);
   }
 
   /**
@@ -90,7 +90,7 @@ export class TermCheck {
     const { latestConfiguration, hardState } = durable;
     configurations.set(latestConfiguration.index, latestConfiguration);
     if (hardState.currentTerm < term)
-      this.#fail('durability', `node${id} leads term ${term} before that is on its disk`);
+      this.#fail('durability', `node${id} leads term ${term} before the term is on its disk`);
     if (hardState.currentTerm !== term) return;
     this.onVote(id, term, id);
     if (!hasJointMajority(latestConfiguration.configuration, (voter) => votes.get(voter) === id))

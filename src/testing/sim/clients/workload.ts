@@ -177,7 +177,7 @@ export class SimClient {
         decodeUtf8(result.response).startsWith('{"ok":false');
       assert(
         !isRejectedOnApply || !server.isRunning || server.status().levelMax === OLD_RELEASE,
-        'A node of the next release let in a command before the upgrade was finished',
+        'A node of the next release accepted a command before the upgrade was finished',
       );
       return result;
     }).catch(classifyFailure);
@@ -200,7 +200,7 @@ export class SimClient {
     const sendResult = await this.#request(async (server) => {
       let lastIndex = 0;
       for await (const result of server.commands(series)) {
-        assert(result.index > lastIndex, 'The commands of a series were applied in another order');
+        assert(result.index > lastIndex, 'The commands of a series were applied out of order');
         lastIndex = result.index;
         checks.requests.onResponse(requirePresent(pending.shift(), 'a command for each result'), result);
         this.responseCount++;

@@ -4,20 +4,20 @@ import type { PersistBatch, Tap } from '../taps.ts';
 
 /** The moments at which a fault harms a node most, with their descriptions. Random timing would rarely hit them. */
 export const CRITICAL_MOMENTS = {
-  heartbeat: 'while it leads',
-  vote: 'between a vote and its disk',
+  heartbeat: 'while it is the leader',
+  vote: 'before its vote is on disk',
   voted: 'just after a vote',
   election: 'just after its election',
-  append: 'between sending an entry and its sync',
+  append: 'between sending an entry and syncing it',
   write: 'while it writes entries',
   synced: 'just after a sync',
   truncation: 'while it replaces entries',
-  compaction: 'while it deletes old log',
-  snapshot: 'while a snapshot arrives',
+  compaction: 'while it compacts its log',
+  snapshot: 'while it receives a snapshot',
   installation: 'while it installs a snapshot',
   change: 'during a membership change',
   'hand-over': 'during a leadership transfer',
-  start: 'just after its start',
+  start: 'just after it starts',
 } as const;
 
 export type CriticalMoment = keyof typeof CRITICAL_MOMENTS;

@@ -22,12 +22,12 @@ export function mayLoseData({ operator }: FaultInjector, node: SimNode): boolean
 /** Faults that make a node lose data. The operator replaces the node shortly afterwards. */
 export const DATA_FAULTS = {
   'old-copy': {
-    description: 'will come back with the disk that it has now',
+    description: 'will be rolled back to its current disk',
     isPossible: mayLoseData,
     inject: (injector, node, { random }) => restoreOldCopyAfter(injector, node, random % COPY_AGE_MS),
   },
   wipe: {
-    description: 'comes back with an empty disk',
+    description: 'restarts with an empty disk',
     isPossible: (injector, node) =>
       mayLoseData(injector, node) &&
       // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/concepts.md).
@@ -37,7 +37,7 @@ export const DATA_FAULTS = {
     inject: (injector, node) => injector.damageAndRestart(node, () => injector.cluster.replaceDisk(node)),
   },
   'bit-flip': {
-    description: 'comes back with a wrong bit on its disk',
+    description: 'restarts with a flipped bit on its disk',
     isPossible: mayLoseData,
     inject: (injector, node, { random }) =>
       injector.damageAndRestart(node, () =>
@@ -45,7 +45,7 @@ export const DATA_FAULTS = {
       ),
   },
   'last-entry': {
-    description: 'comes back with a wrong bit in its last entry',
+    description: 'restarts with a flipped bit in its last entry',
     isPossible: mayLoseData,
     inject: (injector, node) => corruptLogTail(injector, node, { bytesFromEnd: 0, bit: 7 }),
   },
@@ -56,7 +56,7 @@ export const DATA_SCENARIO_FAULTS = {
   // Rolls a node back, and for a while keeps it from connecting to the witnesses. Skips a node that follows the
   // data-loss rules of release 0.2.0.
   'hidden-copy': {
-    description: 'will come back with the disk that it has now, and those who know will refuse its connections',
+    description: 'will be rolled back to its current disk, and cannot connect to the peers that would notice',
     isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
     inject: (injector, node, { random }) => {
       const { cluster, operator } = injector;
@@ -84,7 +84,7 @@ export const DATA_SCENARIO_FAULTS = {
   },
   // Writes a command that resembles a torn write, then cuts the power and sometimes corrupts the log's tail.
   zeros: {
-    description: 'writes a command with sectors of zeros, and comes back after a crash',
+    description: 'writes a command with zero-filled sectors, then crashes and restarts',
     isPossible: (injector, node) => injector.edgeCaseClient.usesKvStore && mayLoseData(injector, node),
     inject: (injector, node, { durationMs, random }) => {
       injector.edgeCaseClient.sendZeros(node);

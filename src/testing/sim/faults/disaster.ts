@@ -146,11 +146,11 @@ class RecoveryTrial {
       ({ identity, damage }) => damage !== undefined && isRunning(identity.id),
     );
     if (runningDamagedSurvivor !== undefined)
-      this.#context.fail(CHECKED_PROPERTY, `the plan calls ${runningDamagedSurvivor.name} damaged, but it starts`);
+      this.#context.fail(CHECKED_PROPERTY, `the plan reports ${runningDamagedSurvivor.name} as damaged, but it starts`);
     else if (hasAcceptedWrite !== isMajority)
       this.#context.fail(
         CHECKED_PROPERTY,
-        `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodeStatuses(this.#survivors)}`,
+        `the plan says that the survivors are ${isMajority ? 'a majority, but they accept no' : 'not a majority, but they accept a'} write. ${describeNodeStatuses(this.#survivors)}`,
       );
     else if (hasAcceptedWrite) this.#checkEntriesKept(Number.POSITIVE_INFINITY);
   }
@@ -171,7 +171,7 @@ class RecoveryTrial {
     );
     log(`${bestSurvivor.name} bootstraps a new cluster, which keeps everything up to entry ${safeThrough}`);
     if (safeThrough < bestSurvivor.committedThrough)
-      fail(CHECKED_PROPERTY, `the plan gives up committed entries of ${bestSurvivor.name}`);
+      fail(CHECKED_PROPERTY, `the plan discards committed entries of ${bestSurvivor.name}`);
     await recoverNode(bestSurvivor, bootstrapNode.address, NEW_CLUSTER_ID);
     cluster.id = NEW_CLUSTER_ID;
     cluster.replaceDiskFiles(bootstrapNode, directories.read(bestSurvivor.name));
@@ -220,7 +220,7 @@ class RecoveryTrial {
     );
     const lastInSnapshot = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
     if (lastInSnapshot !== undefined && lastInSnapshot.stateHash !== restoredHash)
-      fail(CHECKED_PROPERTY, `the snapshot after entry ${restoredAt} has another state than the cluster had there`);
+      fail(CHECKED_PROPERTY, `the snapshot after entry ${restoredAt} differs from the cluster's state at that index`);
     const reappliedIndexes = new Set(applied.map(({ index }) => index));
     const lostCommand = promisedCommands.find(({ index }) => index > restoredAt && !reappliedIndexes.has(index));
     if (lostCommand !== undefined)

@@ -45,7 +45,7 @@ export const BASIC_FAULTS = {
     },
   },
   repeat: {
-    description: 'gets its messages a second time, later',
+    description: 'gets delayed duplicates of its messages',
     inject: ({ duplicateDelaysMs, after }, node, { durationMs, random }) => {
       duplicateDelaysMs.set(node, 1 + ((random >>> 1) % (random % 2 === 0 ? 100 : 2_000)));
       after(durationMs, () => duplicateDelaysMs.delete(node));
@@ -53,7 +53,7 @@ export const BASIC_FAULTS = {
   },
   // Schedules a membership change to a random set of voters and learners.
   'other-members': {
-    description: 'and others shall be the members',
+    description: 'is a voter in a requested membership change',
     isPossible: ({ operator }) => operator.isIdle,
     inject: (injector, node, { random }) => {
       const { members, targetMemberships } = injector.operator;
@@ -102,7 +102,7 @@ export const BASIC_FAULTS = {
       injector.blockLinksFor(durationMs, (from, to) => injector.areInDifferentGroups(from, to, random)),
   },
   bridge: {
-    description: 'is the only one that reaches both halves',
+    description: 'is the only node that reaches both sides of a partition',
     inject: (injector, node, { durationMs, random }) =>
       injector.blockLinksFor(
         durationMs,
@@ -128,7 +128,7 @@ export const BASIC_FAULTS = {
     },
   },
   'hung-disk': {
-    description: 'has a disk that no longer answers',
+    description: 'has a hung disk',
     inject: (injector, node, { durationMs }) => {
       node.isDiskHung = true;
       injector.after(durationMs, () => injector.restart(node));
@@ -159,12 +159,12 @@ export const BASIC_FAULTS = {
     },
   },
   transfer: {
-    description: 'shall lead',
+    description: 'is asked to take over or hand over leadership',
     isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
     inject: tryTransferLeadership,
   },
   leave: {
-    description: 'leaves the cluster, and returns',
+    description: 'leaves the cluster and rejoins',
     isPossible: mayLoseData,
     inject: (injector, node) => injector.operator.scheduleReplacement(node),
   },
@@ -179,7 +179,7 @@ export const UPGRADE_FAULTS = {
       injector.restartWithRelease(node, node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, durationMs),
   },
   'rolling-upgrade': {
-    description: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
+    description: 'is the first to be upgraded; the others follow, then try to finish the upgrade',
     inject: (injector, node, { durationMs, random }) => {
       const nodes = injector.operator.activeNodes;
       const firstPosition = nodes.indexOf(node);
@@ -191,14 +191,14 @@ export const UPGRADE_FAULTS = {
     },
   },
   'late-downgrade': {
-    description: 'returns to the old release, while all others shall finish the upgrade',
+    description: 'is downgraded while the others try to finish the upgrade',
     inject: (injector, node, { durationMs }) => {
       injector.restartWithRelease(node, OLD_RELEASE, durationMs);
       tryFinishUpgrade(injector);
     },
   },
   'finish-upgrade': {
-    description: 'and all others shall finish the upgrade',
+    description: 'and all others try to finish the upgrade',
     isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
     inject: tryFinishUpgrade,
   },
@@ -226,7 +226,7 @@ export const SCENARIO_FAULTS = {
     },
   },
   'hand-overs': {
-    description: 'is cut off, while each node in turn shall lead',
+    description: 'is cut off, while leadership is transferred to each node in turn',
     inject: (injector, node, { random }) => {
       const nodes = injector.operator.activeNodes;
       const stepMs = 100 + (random % 500);
@@ -247,7 +247,7 @@ export const SCENARIO_FAULTS = {
     inject: (injector, node, { durationMs }) => injector.refuseConnectionsFor(durationMs, [node]),
   },
   'other-rules': {
-    description: 'restarts with the other rules for lost data',
+    description: 'restarts with the data-loss rules of the other release',
     // Toggles between the current data-loss rules and those of release 0.2.0. A node that has lost data is exempt,
     // because only the current rules stop it from voting.
     isPossible: (_, node) => !node.hasLostData,
@@ -266,7 +266,7 @@ export const INDEPENDENT_FAULTS = {
   // The old voters get the configuration that removes them, but cannot commit it without the sole remaining member.
   // That member needs their votes but has a shorter log, so only a removed node can lead (dissertation 4.2.2).
   successor: {
-    description: 'shall be the only member, and is cut off just before the change ends',
+    description: 'is to become the only member, and is cut off just before the change completes',
     isPossible: ({ cluster, operator }, node) =>
       operator.isIdle && cluster.findLeader() !== node && operator.members.voters.some((each) => each !== node),
     inject: (injector, node) => {

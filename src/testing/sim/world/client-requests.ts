@@ -19,7 +19,7 @@ const NOT_APPLIED_CODES = new Set<RaftErrorCode>([
 ]);
 
 /** These errors are created once, because capturing a stack trace costs more than a simulated request. */
-const NODE_DOWN_ERROR = new RaftError('unreachable', 'The node does not run.');
+const NODE_DOWN_ERROR = new RaftError('unreachable', 'The node is not running.');
 const NO_RESPONSE_ERROR = new RaftError('outcome-unknown', 'The node did not respond.');
 
 /** `not-done`: the command had no effect. `unknown`: it may have. Rethrows errors that no fault explains. */
