@@ -194,6 +194,8 @@ export interface ClusterEvent {
    */
   readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'healed' | 'other' | 'fault';
   readonly message: string;
+  /** The state that the node entered, if `type` is `answers`. Recordings of earlier releases may lack it. */
+  readonly state?: NodeOverview['state'];
   /** The new term, if the node became leader. */
   readonly term?: number;
   /** The length of the pause, if the process was paused until this event. */

@@ -40,17 +40,18 @@ export class ClusterEventHistory {
     if (message === undefined) return;
     const name = getNodeLabel(node);
     const { atMs } = overview;
+    const { state } = node;
     const wasRunning = previousNode.state === 'running';
     const unresponsiveEvent = [...this.#eventsByKey.values()].find(
-      (event) =>
-        event.node === name && event.message === UNRESPONSIVE_MESSAGE && atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
+      (event) => event.node === name && isUnresponsive(event) && atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
     );
     // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
-    if (unresponsiveEvent !== undefined && node.state === 'stopped')
+    if (unresponsiveEvent !== undefined && state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
-    const changedAtMs = wasRunning ? (findNodeStateSinceMs(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
+    const lastSeenAtMs = findNodeStateSinceMs(node, overview) ?? previousNode.answeredAtMs;
+    const changedAtMs = (wasRunning ? lastSeenAtMs : unresponsiveEvent?.atMs) ?? atMs;
     // The type `answers` marks a change in whether a node responds.
-    const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
+    const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message, state };
     this.#eventsByKey.set(getEventKey(event), event);
   }
 
@@ -63,7 +64,9 @@ export class ClusterEventHistory {
   }
 }
 
-const UNRESPONSIVE_MESSAGE = 'does not answer';
+function isUnresponsive({ state }: Pick<ClusterEvent, 'state'>): boolean {
+  return state === 'silent' || state === 'unreachable';
+}
 
 function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeOverview): string | undefined {
   switch (state) {
@@ -73,9 +76,9 @@ function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeO
       return 'was paused';
     case 'silent':
     case 'unreachable':
-      return previous.state === 'running' ? UNRESPONSIVE_MESSAGE : undefined;
+      return previous.state === 'running' ? 'stopped responding' : undefined;
     case 'running':
-      return previous.state === 'silent' || previous.state === 'unreachable' ? 'answers again' : undefined;
+      return isUnresponsive(previous) ? 'is responding again' : undefined;
     case 'starting':
     case 'incompatible':
       return undefined;

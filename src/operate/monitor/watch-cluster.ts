@@ -108,7 +108,9 @@ class NativeClusterPoller implements ClusterPoller {
   #pollStartedAtMs = 0;
   /** When each address last answered with a report, in milliseconds since 1970. */
   readonly #lastReportAtMs = new Map<string, number>();
-  /** The name and address of each node by id, including nodes that no longer respond. */
+  /** The addresses that the nodes last listed as members. They are still polled if all nodes are down. */
+  #memberUrls: readonly string[] = [];
+  /** The nodes seen so far, so that they keep their names when they are down. Keyed by id, or by a second address. */
   readonly #knownNodes = new Map<string, KnownNode>();
 
   constructor(options: TargetCluster) {
@@ -146,11 +148,11 @@ class NativeClusterPoller implements ClusterPoller {
     const { servers } = this.#options;
     await this.#probeAll(servers, waitMs);
     const members = listStatuses(this.#responses.listLastResponses()).flatMap((status) => status.members);
-    const memberUrls = [...new Set(members.flatMap(({ url }) => url ?? []))];
-    const discoveredUrls = memberUrls.filter((url) => !servers.includes(url));
+    if (members.length > 0) this.#memberUrls = [...new Set(members.flatMap(({ url }) => url ?? []))];
+    const discoveredUrls = this.#memberUrls.filter((url) => !servers.includes(url));
     await this.#probeAll(discoveredUrls, waitMs);
     // Forget addresses that no node lists any more: their nodes were removed.
-    this.#responses.retainOnly([...servers, ...memberUrls]);
+    this.#responses.retainOnly([...servers, ...this.#memberUrls]);
     return this.#buildDirectView();
   }
 
@@ -172,9 +174,18 @@ class NativeClusterPoller implements ClusterPoller {
     const knownNodes = [...this.#knownNodes.values(), ...(localCluster?.nodes ?? [])];
     const context = { knownNodes, clusterId, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(results, context, Date.now());
-    for (const { id, name, url, report } of observation.nodes)
-      if (id !== null && report !== null) this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
+    this.#rememberNodes(observation, results);
     return { results, context, observation };
+  }
+
+  #rememberNodes({ nodes }: Observation, results: readonly ProbeResult[]): void {
+    for (const { id, name, url, report } of nodes)
+      if (id !== null && report !== null) this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
+    // The user may know a node by another address than its peers do, such as `localhost`.
+    for (const { url, response } of results) {
+      const node = response.type === 'report' ? this.#knownNodes.get(response.report.status.id) : undefined;
+      if (node !== undefined && nodes.every((each) => each.url !== url)) this.#knownNodes.set(url, { ...node, url });
+    }
   }
 
   close(): void {
@@ -229,11 +240,11 @@ class NativeClusterPoller implements ClusterPoller {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
       return { url, response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true } };
     }
-    if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
+    if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it is not listening yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
     const responseAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (responseAtNewUrl.type === 'report') return { url: nodeProcess.url, response: responseAtNewUrl };
-    return { url, response: { type: 'refused', reason: `it listens at ${nodeProcess.url} now` } };
+    return { url, response: { type: 'refused', reason: `it now listens at ${nodeProcess.url}` } };
   }
 
   /** Asks nodes to probe each other, and drops the results of earlier probes that are no longer needed. */

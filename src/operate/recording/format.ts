@@ -33,7 +33,7 @@ export function parseRecordingHeader(value: unknown): RecordingHeader | undefine
     getField(value, name),
   );
   if (getField(value, 'formatVersion') !== FORMAT_VERSION)
-    throw new RaftError('unsupported', `The recording was written by a newer raft, ${version}.`, {
+    throw new RaftError('unsupported', `The recording was made by raft ${version}, which is newer than this version.`, {
       suggestions: [`Play it with raft ${version} or newer.`],
     });
   return {
@@ -132,18 +132,24 @@ function parseOverview(value: unknown): ClusterOverview | undefined {
     Array.isArray(getField(getField(value, 'history'), 'commitP99Ms'));
   if (!isOverview) return undefined;
   const overview = value as ClusterOverview;
-  const { canWrite, writes, canElect, upgrade, nodes: overviewNodes } = overview;
+  const { canWrite, writes, canElect, upgrade, events, nodes: overviewNodes } = overview;
   return {
     ...overview,
     writes: writes ?? (canWrite ? 'accepted' : 'refused'),
     canElect: canElect ?? canWrite,
     upgrade: upgrade ?? { level: null, levelMax: null, heldBackBy: [] },
+    events: events.map((event) => (isLegacyRecovery(event) ? { ...event, state: 'running' } : event)),
     nodes: overviewNodes.map((node) => ({
       ...node,
       answeredAtMs: node.answeredAtMs ?? null,
       version: node.version ?? null,
     })),
   };
+}
+
+/** Earlier releases marked the recovery of a node only by its message. */
+function isLegacyRecovery(event: unknown): boolean {
+  return getField(event, 'type') === 'answers' && getField(event, 'message') === 'answers again';
 }
 
 /** Drops `events` and `history`, which are encoded incrementally instead of as part of the delta. */

@@ -33,15 +33,32 @@ it('tells when a node stopped to answer, and why as soon as that is known', () =
   const last = { lastContactMs: null, answeredAtMs: START_MS + 500 };
   seen.update(at(0, []));
 
-  expect(told(seen.update(at(1, [], { ...last, state: 'silent' })))).toEqual(['0.5 node3 does not answer']);
+  expect(told(seen.update(at(1, [], { ...last, state: 'silent' })))).toEqual(['0.5 node3 stopped responding']);
   expect(told(seen.update(at(2, [], { ...last, state: 'stopped' })))).toEqual(['0.5 node3 went down']);
   expect(told(seen.update(at(9, [])))).toEqual(['0.5 node3 went down']);
   seen.update(at(20, [], { ...last, answeredAtMs: START_MS + 19_000, state: 'unreachable' }));
   expect(told(seen.update(at(30, [])))).toEqual([
-    '30 node3 answers again',
-    '19 node3 does not answer',
+    '30 node3 is responding again',
+    '19 node3 stopped responding',
     '0.5 node3 went down',
   ]);
+});
+
+it('dates a failure at the last answer, even if only the previous poll shows it', () => {
+  const seen = new ClusterEventHistory();
+  seen.update(at(1, [], { answeredAtMs: START_MS + 500 }));
+
+  const events = seen.update(at(3, [], { state: 'stopped', lastContactMs: null, answeredAtMs: null }));
+
+  expect(told(events)).toEqual(['0.5 node3 went down']);
+});
+
+it('gives each event the state that the node entered', () => {
+  const seen = new ClusterEventHistory();
+  seen.update(at(0, []));
+  seen.update(at(1, [], { state: 'silent' }));
+
+  expect(seen.update(at(9, [])).map(({ state }) => state)).toEqual(['running', 'silent']);
 });
 
 it('names the command that killed a node, even if it is recorded after the exit', () => {

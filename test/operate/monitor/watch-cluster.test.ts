@@ -1,7 +1,41 @@
-import { expect, it } from 'vitest';
-import type { ClusterEvent } from '../../../src/operate/health/overview.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { NodeProbe } from '../../../src/client/node-probe.ts';
+import type { ClusterEvent, ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
 import { HEALTHY } from '../../cli/tui/overviews.ts';
+import { threeNodes } from '../health/reports.ts';
+
+it('keeps the names of dead nodes, also of one that the user gave by another address', async () => {
+  let downUrls: readonly string[] = [];
+  const probe = vi.spyOn(NodeProbe.prototype, 'fetchReport').mockImplementation(async (address) => {
+    const url = address.replace('localhost', 'node-2');
+    const response = threeNodes().find((each) => each.url === url)?.response;
+    return response?.type === 'report' && !downUrls.includes(url) ? response : { type: 'refused', reason: '' };
+  });
+  const relay = vi.spyOn(NodeProbe.prototype, 'fetchReportVia').mockResolvedValue(undefined);
+  onTestFinished(() => {
+    probe.mockRestore();
+    relay.mockRestore();
+  });
+  const overviews = watchCluster({
+    servers: ['http://localhost'],
+    localCluster: undefined,
+    credentials: undefined,
+    intervalMs: 1,
+  });
+  const poll = async () =>
+    ((await overviews.next()).value as ClusterOverview).nodes.map(({ name, state }) => `${name} ${state}`);
+
+  expect(await poll()).toEqual(['node1 running', 'node2 running', 'node3 running']);
+  downUrls = ['http://node-2'];
+  expect(await poll()).toEqual(['node1 running', 'node2 stopped', 'node3 running']);
+  downUrls = threeNodes().map(({ url }) => url);
+  await poll();
+  expect(await poll()).toEqual(['node1 stopped', 'node2 stopped', 'node3 stopped']);
+  downUrls = ['http://node-2'];
+  expect(await poll()).toEqual(['node1 running', 'node2 stopped', 'node3 running']);
+  await overviews.return(undefined);
+});
 
 it('keeps the events of another system, and tells an outage once', async () => {
   const [first, ...others] = HEALTHY.nodes;
@@ -29,8 +63,8 @@ it('keeps the events of another system, and tells an outage once', async () => {
     if (count === looks.length) break;
   }
   expect(events.map(({ type, message }) => `${type}: ${message}`)).toEqual([
-    'answers: answers again',
-    'answers: does not answer',
+    'answers: is responding again',
+    'answers: stopped responding',
     'role: became leader in term 9',
   ]);
 });

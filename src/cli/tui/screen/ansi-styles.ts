@@ -40,6 +40,12 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   key: [BOLD, BLUE],
   removed: [RED],
   added: [GREEN],
+  'rate-low': [BOLD, createForegroundCode(33)],
+  'rate-middle': [BOLD, createForegroundCode(31)],
+  'rate-high': [BOLD, createForegroundCode(29)],
+  'latency-low': [BOLD, createForegroundCode(99)],
+  'latency-middle': [BOLD, createForegroundCode(134)],
+  'latency-high': [BOLD, createForegroundCode(168)],
 };
 
 /** The colours of `dim`, `note` and `fatal`, as Ink names them. */

@@ -53,12 +53,14 @@ interface PanelProps extends BoxProps {
   readonly titleRight?: Line | undefined;
   /** Text in the bottom border, such as a legend. */
   readonly footer?: Line | undefined;
+  /** A rule that replaces the bottom border below the content, such as a time axis. */
+  readonly axis?: string;
   readonly tone?: keyof typeof BORDER_COLOURS | undefined;
   readonly children: Content;
 }
 
 /** A titled frame, which takes 2 rows and 4 columns. Without `height` or `width`, it shares the space that is left. */
-export function Panel({ title, titleRight, footer, tone = 'dim', children, ...box }: PanelProps): ReactNode {
+export function Panel({ title, titleRight, footer, axis, tone = 'dim', children, ...box }: PanelProps): ReactNode {
   const isFixed = box.height !== undefined || box.width !== undefined;
   const share = isFixed ? { flexShrink: 0 } : { flexGrow: 1, flexBasis: 0 };
   // One `Rows` covers the top and bottom border too, because the time of a frame grows with the number of boxes.
@@ -74,7 +76,7 @@ export function Panel({ title, titleRight, footer, tone = 'dim', children, ...bo
         span(' '),
         ...truncateLine(escapeSpans(body[i] ?? []), size.columns),
       ]),
-      addMargins(footer, columns),
+      axis === undefined ? addMargins(footer, columns) : line(`─${axis}`, tone),
     ];
   };
   return (

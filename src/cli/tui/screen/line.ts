@@ -25,7 +25,8 @@ export type Style =
   | 'leader'
   | 'key'
   | 'removed'
-  | 'added';
+  | 'added'
+  | `${'rate' | 'latency'}-${'low' | 'middle' | 'high'}`;
 
 export interface Span {
   readonly text: string;
