@@ -36,7 +36,7 @@ export function describeNodeFailure(
   const leaderName = gap?.previousLeader?.name;
   const [endedPhrase, ongoingPhrase] = FAILURE_PHRASES[reason];
   const phrase = toMs === undefined ? ongoingPhrase : endedPhrase;
-  const subject = joinWithAnd(names.map((name) => (name === leaderName ? `${name} (the leader)` : name)));
+  const subject = joinWithAnd(names.toSorted().map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
     reason === 'cut-off' ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}` : '';
   const durationText = toMs === undefined ? '' : ` ${describeDurations(failure.durationsMs)}`;
@@ -56,7 +56,7 @@ export function describeNodeFailure(
 function describeDurations(durationsMs: readonly number[]): string {
   const [shortestMs, longestMs] = [Math.min(...durationsMs), Math.max(...durationsMs)];
   const [shortest, longest] = [formatPreciseDuration(shortestMs), formatPreciseDuration(longestMs)];
-  if (longestMs < NOTICEABLE_GAP_MS) return 'at one poll';
+  if (longestMs < NOTICEABLE_GAP_MS) return 'briefly';
   if (shortestMs < NOTICEABLE_GAP_MS) return `for up to ${longest}`;
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
 }
@@ -82,10 +82,11 @@ function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruption
       ? 'There has been no leader since then.'
       : 'Writes have been impossible since then.';
   const { name } = nextLeader;
-  const verb = previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'led again' : 'took over';
+  const verb =
+    previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';
   if (interruption !== undefined)
     return `Writes were impossible for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
-  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
+  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
 }
 
 /** Formats a duration for a sentence, with one decimal below ten seconds. */

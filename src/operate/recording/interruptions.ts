@@ -34,10 +34,19 @@ export function findWriteInterruptions(
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
+  // If the entire machine stalls, no poll sees it, and the leader keeps its term. Only its lane shows the pause.
+  const leaderPauses = lanes.flatMap(({ name, periods }) =>
+    periods
+      .filter((period) => period.phase === 'paused')
+      .filter((pause) => leaderships.some((each) => each.name === name && overlaps(each, pause)))
+      .map(({ fromMs, toMs }) => ({ fromMs, toMs })),
+  );
   return {
-    refusedSpans: mergeOverlapping([...leaderless, ...findRefusedSpans(overviews, leaderships)]).filter(
-      ({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS,
-    ),
+    refusedSpans: mergeOverlapping([
+      ...leaderless,
+      ...leaderPauses,
+      ...findRefusedSpans(overviews, leaderships),
+    ]).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS),
     unknownSpans: unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
   };
 }

@@ -112,8 +112,8 @@ function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): 
 
 function describeStart(first: ClusterOverview): NarrativeEvent {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
-  const leaderSentence = leader === undefined ? 'There is no leader.' : `${getNodeLabel(leader)} leads.`;
-  const opening = `The recording of ${pluralize(first.nodes.length, 'node')} begins.`;
+  const leaderSentence = leader === undefined ? 'There is no leader.' : `${getNodeLabel(leader)} is the leader.`;
+  const opening = `The recording starts with ${pluralize(first.nodes.length, 'node')}.`;
   return { atMs: first.atMs, text: [opening, leaderSentence, ...describeOutages(first)].join(' ') };
 }
 
@@ -122,10 +122,9 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
   const outageSentences = describeOutages(last);
   const laggingNodes = nodes.filter((node) => !isOutagePhase(classifyPhase(node, last)) && isBehind(node));
   const sentences = ['The recording ends.', ...outageSentences];
-  if (laggingNodes.length > 0)
-    sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} did not have the latest data yet.`);
+  if (laggingNodes.length > 0) sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} had not caught up yet.`);
   else if (outageSentences.length === 0)
-    sentences.push(`All ${pluralize(nodes.length, 'node')} run and have the latest data.`);
+    sentences.push(`All ${pluralize(nodes.length, 'node')} are running and up to date.`);
   return { atMs, text: [...sentences, describeWriteAvailability(last)].join(' ') };
 }
 
@@ -142,7 +141,7 @@ const OUTAGE_PHRASES: Readonly<Record<OutagePhase, readonly [one: string, severa
   paused: ['is paused', 'are paused'],
   silent: ['does not answer', 'do not answer'],
   starting: ['is starting', 'are starting'],
-  'no-contact': ['runs, but has no contact with a leader', 'run, but have no contact with a leader'],
+  'no-contact': ['has no contact with the leader', 'have no contact with the leader'],
 };
 
 function describeOutages(overview: ClusterOverview): readonly string[] {
@@ -209,7 +208,9 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   const recordedMs = (overviews.at(-1)?.atMs ?? 0) - (overviews[0]?.atMs ?? 0);
   const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0)];
   if (unknownSpans.length > 0)
-    sentences.push(`For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, this is unknown.`);
+    sentences.push(
+      `For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, write availability is unknown.`,
+    );
   if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were impossible.');
   sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
   return sentences.join(' ');

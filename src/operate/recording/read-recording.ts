@@ -49,7 +49,7 @@ export async function readRecording(path: string): Promise<Recording> {
   if (overviews.length === 0 && damagedLineNumber !== undefined)
     throw new RaftError('damaged', `Line ${damagedLineNumber} of ${path} is damaged, and later lines depend on it.`);
   if (overviews.length === 0)
-    throw new RaftError('damaged', `${path} is empty: its recording ended before the nodes had answered.`);
+    throw new RaftError('damaged', `${path} is empty: the recording stopped before any node answered.`);
   return {
     header: header ?? inferHeader(overviews),
     overviews,
@@ -59,13 +59,13 @@ export async function readRecording(path: string): Promise<Recording> {
 
 function describeDamage(path: string, damagedLineNumber: number, lineCount: number): string {
   return damagedLineNumber === lineCount
-    ? `The last line of ${path} is incomplete, and is left out.`
-    : `Line ${damagedLineNumber} of ${path} is damaged. It and the ${lineCount - damagedLineNumber} after it are left out.`;
+    ? `The last line of ${path} is incomplete and was skipped.`
+    : `Line ${damagedLineNumber} of ${path} is damaged. It and the ${lineCount - damagedLineNumber} after it were skipped.`;
 }
 
 function createNotRecordingError(path: string): RaftError {
   return new RaftError('damaged', `${path} is not a recording.`, {
-    suggestions: ['raft top --record FILE   # makes one', 'raft log inspect FILE    # opens a log'],
+    suggestions: ['raft top --record FILE   # records a cluster', 'raft log inspect FILE    # opens a log'],
   });
 }
 

@@ -33,7 +33,7 @@ export class RecordingWriter {
       writeFileSync(this.#fd, line);
     } catch (error) {
       throw new RaftError(classifyDiskError(error), `Could not write ${this.#path}: ${describeSystemError(error)}.`, {
-        suggestions: ['The file has what was recorded until then. Record to another disk.'],
+        suggestions: ['The file contains the recording up to this error. Record to another disk.'],
         cause: error,
       });
     }

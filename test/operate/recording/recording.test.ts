@@ -68,6 +68,15 @@ describe('a recording', () => {
     expect(read.overviews.map(({ events }) => events)).toEqual([[first], [event, first], [down, first]]);
   });
 
+  it('of an earlier release still tells a recovery from a failure', async () => {
+    const failure = { atMs: START_MS - 900, node: 'node2', type: 'answers', message: 'does not answer' } as const;
+    const recovery = { ...failure, atMs: START_MS - 100, message: 'answers again' };
+
+    const { overviews } = await readRecording(record([{ ...second(0), events: [recovery, failure] }]));
+
+    expect(overviews[0]?.events).toEqual([{ ...recovery, state: 'running' }, failure]);
+  });
+
   it('can be the output of raft top --json', async () => {
     const path = join(temporaryDirectory(), 'output');
     writeFileSync(path, SECONDS.map((overview) => `${JSON.stringify(overview)}\n`).join(''));
@@ -85,7 +94,7 @@ describe('a recording', () => {
     const { overviews, damageWarning } = await readRecording(path);
 
     expect(overviews).toHaveLength(SECONDS.length);
-    expect(damageWarning).toMatch(/^The last line of .* is incomplete, and is left out\.$/);
+    expect(damageWarning).toMatch(/^The last line of .* is incomplete and was skipped\.$/);
   });
 
   it('never replaces a file', () => {
@@ -120,9 +129,9 @@ describe('the story of a recording', () => {
     const story = storyFor([second(0), second(1), second(2, { 2: null, 3: null }), second(3), second(4)]);
 
     expect(story).toEqual([
-      'The recording of 3 nodes begins. node1 leads.',
+      'The recording starts with 3 nodes. node1 is the leader.',
       'node2 and node3 were down for 1.0 s. Writes were impossible for 1.0 s.',
-      'The recording ends. All 3 nodes run and have the latest data. Writes are accepted.',
+      'The recording ends. All 3 nodes are running and up to date. Writes are accepted.',
     ]);
   });
 
@@ -196,6 +205,18 @@ describe('the story of a recording', () => {
     expect(checkedCount).toBeGreaterThan(40);
   });
 
+  it('does not claim that writes were possible while the entire machine stalled', () => {
+    const stall = { atMs: START_MS + 9_000, type: 'slow', message: 'stalled', pausedMs: 7_000 } as const;
+    const events = ['node3', 'node1', 'node2'].map((node) => ({ ...stall, node }));
+    const overviews = [second(0), second(1), { ...second(10), events }, { ...second(11), events }];
+    const { lanes } = buildRecordedTimeline(1_000, overviews);
+
+    expect(buildHeadline(lanes, overviews)).toMatch(/^Writes were impossible for 7\.0 s\. The leader did not change/);
+    expect(buildNarrative(lanes, overviews)[1]?.text).toBe(
+      'node1, node2 and node3 were paused for 7.0 s. Writes were impossible for 7.0 s.',
+    );
+  });
+
   it('begins with whether people could write', () => {
     const headlineFor = (overviews: readonly ClusterOverview[]) =>
       buildHeadline(buildRecordedTimeline(HEADER.intervalMs, overviews).lanes, overviews);
@@ -210,6 +231,8 @@ describe('the story of a recording', () => {
 
     expect(idle).toBe('Writes were always possible. The leader did not change in 9 s.');
     expect(refused).toBe('Writes were impossible for 10 s. The leader did not change in 11 s.');
-    expect(unknown).toMatch(/^As far as is known, writes were always possible\. For 9\.0 s, this is unknown\./);
+    expect(unknown).toMatch(
+      /^As far as is known, writes were always possible\. For 9\.0 s, write availability is unknown\./,
+    );
   });
 });

@@ -25,12 +25,12 @@ export function renderRecordingPage(data: PageData): string {
       </div>
     </div>
     <ul id="legend"></ul>
-    <p id="note">Each election has a number, its term. If nobody wins, its number is left out.</p>
+    <p id="note">Each election starts a new term. Terms without a leader are not shown.</p>
     <div id="controls"><button id="play" type="button">Play</button><select id="speed" aria-label="Speed"></select><span id="now"></span></div>
     <p id="remark"></p>
     <div id="picture">
       <div id="circle"></div>
-      <div id="logs"><h2>Who has the latest data</h2><ul></ul><p>The end of each log. Filled: committed.</p></div>
+      <div id="logs"><h2>Log replication</h2><ul></ul><p>Each bar shows the end of a log. Committed entries are filled.</p></div>
     </div>
   </section>
 </main>

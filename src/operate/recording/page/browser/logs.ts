@@ -34,10 +34,10 @@ export function renderLogBars(
     const missingCount = Math.max(0, previousCommitIndex - lastIndex);
     const label =
       logState === null
-        ? 'not known'
+        ? 'unknown'
         : missingCount === 0
           ? 'up to date'
-          : `lacks ${formatThousands(missingCount)} ${missingCount === 1 ? 'entry' : 'entries'}`;
+          : `${formatThousands(missingCount)} ${missingCount === 1 ? 'entry' : 'entries'} behind`;
     return createHtmlElement(
       'li',
       missingCount === 0 ? '' : 'behind',

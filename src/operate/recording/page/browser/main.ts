@@ -88,7 +88,7 @@ function renderLegend(): readonly HTMLElement[] {
     ['election', 'new leader'],
     ['period refused', WRITES_REFUSED_LABEL],
     ...(data.unknown.length > 0 ? [['period unknown', WRITES_UNKNOWN_LABEL] as const] : []),
-    ['idle', 'nobody wrote'],
+    ['idle', 'no writes'],
   ];
   return legendItems.map(([className, text]) => createHtmlElement('li', '', createHtmlElement('i', className), text));
 }
