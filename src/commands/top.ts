@@ -22,10 +22,10 @@ export class Top extends BaseCommand {
   static override summary = 'Watch a cluster live: its health, its nodes and its problems.';
 
   static override description =
-    prose`Shows whether writes are accepted, how many more nodes can fail, which node leads, and which nodes are
-behind or slow. On a terminal it takes the full screen: ? shows the keys, q quits. Otherwise it prints one frame, or
-with --json one object per interval until Ctrl-C. --record and --html keep what is seen, also without a terminal. A
-recording has the names and addresses of the nodes, but no keys and values.`;
+    prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes
+are behind or slow. It also works with etcd. In a terminal it uses the full screen: press ? for help and q to quit.
+Otherwise it prints the status once, or with --json one object per interval until Ctrl-C. --record and --html save the
+session, with or without a terminal. A recording contains node names and addresses, but no keys or values.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -36,15 +36,15 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   ];
 
   static override flags = {
-    once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
+    once: Flags.boolean({ description: 'Print the status once and exit.' }),
     interval: secondsFlag({ description: `Seconds between refreshes. Default: ${DEFAULT_INTERVAL_MS / 1000}.` }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
-    record: recordingFileFlag({ description: 'Write what is seen to a new file until Ctrl-C.' }),
+    record: recordingFileFlag({ description: 'Record the session to a new file until Ctrl-C.' }),
     replay: recordingFileFlag({
       description: 'Play a recording, or the output of --json, instead of watching a cluster.',
     }),
     html: recordingFileFlag({
-      description: 'Make a page for a browser: of the recording, or of what is seen until Ctrl-C.',
+      description: 'Write an HTML report of the session, or of the file given with --replay.',
     }),
     ...serverFlags,
     ...etcdFlags,
@@ -136,5 +136,5 @@ function checkFlagConflicts(flags: Readonly<Record<string, unknown>>): void {
     throw createUsageError(`--replay plays a file, so --${liveFlag} has no effect.`);
   const recordingFlag = ['record', 'html'].find((name) => flags[name] !== undefined);
   if (flags.once === true && recordingFlag !== undefined)
-    throw createUsageError(`--${recordingFlag} needs more than one moment: omit --once.`);
+    throw createUsageError(`--${recordingFlag} records until Ctrl-C, so it cannot be used with --once.`);
 }

@@ -17,14 +17,15 @@ it('gives each failed node a badge', () => {
 });
 
 it.each([
-  ['answers', 'was killed with raft cluster kill', 'fatal'],
-  ['answers', 'answers again', 'plain'],
-  ['role', 'lost contact with the leader', 'note'],
-  ['role', 'became leader in term 2', 'plain'],
-  ['started', 'started', 'plain'],
-] as const)('shows the %s event "%s" as %s', (type, message, style) => {
-  const [spans] = renderClusterEvents([{ atMs: 0, node: 'node1', type, message }], { atMs: 0 });
-  expect(spans?.at(-1)).toEqual({ text: message, style });
+  [{ type: 'answers', state: 'stopped' }, 'fatal'],
+  [{ type: 'answers' }, 'fatal'],
+  [{ type: 'answers', state: 'running' }, 'plain'],
+  [{ type: 'role' }, 'note'],
+  [{ type: 'role', term: 2 }, 'plain'],
+  [{ type: 'started' }, 'plain'],
+] as const)('shows the event %o as %s, whatever its message', (kind, style) => {
+  const [spans] = renderClusterEvents([{ atMs: 0, node: 'node1', message: 'text', ...kind }], { atMs: 0 });
+  expect(spans?.at(-1)).toEqual({ text: 'text', style });
 });
 
 it('keeps selected damage red, and shows a command that can be pasted', async () => {

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { renderSparkline } from '../../../src/cli/tui/top/timeline-view.ts';
 import { formatRecentTime } from '../../../src/lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration } from '../../../src/lib/text/format.ts';
 
@@ -37,10 +36,4 @@ it('gives the date of what was more than a day ago', () => {
   const now = new Date(2026, 4, 12, 14, 3, 12).getTime();
   expect(formatRecentTime(now - 1_000, now)).toBe('14:03:11');
   expect(formatRecentTime(now - 3 * 86_400_000, now)).toBe('2026-05-09 14:03');
-});
-
-it('draws only 0 with the lowest bar, and nothing for an unknown value', () => {
-  expect(renderSparkline([0, 1, 1_000, null, 500], { columns: 7, rows: 1 })).toEqual(['  ▁▂█ ▅']);
-  expect(renderSparkline([0, 500, 1_000], { columns: 2, rows: 2 })).toEqual(['▁█', '██']);
-  expect(renderSparkline([], { columns: 3, rows: 1 })).toEqual(['   ']);
 });

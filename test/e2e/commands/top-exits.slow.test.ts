@@ -50,10 +50,10 @@ describe('raft top', () => {
 
     await terminal.shows(/^│ ! The membership change is stuck waiting for node4, which is paused\./m);
     expect(terminal.text).toMatch(/^│ {2,}raft cluster resume node4 /m);
-    expect(terminal.text).toMatch(/^╰ Changing members \(catching-up\)\. Waiting for node4\./m);
+    expect(terminal.text).toMatch(/^╰ Membership change \(catching-up\)\. Waiting for node4\./m);
     await cluster.do('cluster resume node4');
 
-    await terminal.shows((text) => !text.includes('Changing members'));
+    await terminal.shows((text) => !text.includes('Membership change'));
     terminal.type('q');
     expect((await terminal.left()).code).toBe(0);
     expect((await change.ended).code).toBe(0);

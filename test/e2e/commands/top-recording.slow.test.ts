@@ -24,11 +24,11 @@ it('raft top records a cluster until Ctrl-C, plays the file, and makes a page of
   expect(recorded.stderr).toContain(`raft top --replay ${file}`);
   const times = (text: string) => jsonLines(text).map((line) => Math.round((line as { atMs: number }).atMs));
   expect(times(replayed.stdout)).toEqual(times(recorded.stdout));
-  expect(readFileSync(page, 'utf8')).toContain('The recording of 3 nodes begins.');
+  expect(readFileSync(page, 'utf8')).toContain('The recording starts with 3 nodes.');
 
   const terminal = new PtyTerminal(['top', '--replay', file], SMALL);
   onTestFinished(() => terminal.close());
-  await terminal.shows(/stopped {2}Space/);
+  await terminal.shows(/paused {2}Space/);
   expect(terminal.text).toMatch(/^│ Writes are accepted\./m);
   terminal.type('q');
   expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });

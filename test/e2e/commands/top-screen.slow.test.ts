@@ -20,7 +20,7 @@ describe('raft top on a terminal', () => {
     const text = await terminal.shows(/^│ Writes are accepted\. 1 of 3 nodes can fail\./m);
     expect(text).toMatch(/ Leader: node[123] for /m);
     expect(text.match(/^│ [ >] node[123] +(★ LEADER|follower) /gm)).toHaveLength(3);
-    expect(text).toMatch(/^│ {3}writes .*\/s /m);
+    expect(text).toMatch(/╭ Writes\/s ─+ \S+ ╮$/m);
 
     terminal.resize(200, 60);
     await terminal.shows(/last contact/);

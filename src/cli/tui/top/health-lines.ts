@@ -15,7 +15,7 @@ import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/he
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
-import { type Line, line, type Style, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import { fitLine, type Line, line, type Style, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
@@ -46,11 +46,12 @@ export function describeLeader(overview: ClusterOverview): string {
 export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview): readonly Line[] {
   const voters = nodes.filter(isVoter);
   const dots = voters.map(({ state }) => (state === 'running' ? span('● ', 'healthy') : span('○ ', 'fatal')));
+  const upCount = voters.filter(({ state }) => state === 'running').length;
   const logs = nodes
     .filter(({ id, commitIndex }) => id === leader && commitIndex !== null)
-    .map(({ term, commitIndex }) => line(`term ${term}, committed up to index ${commitIndex}`));
+    .map(({ term, commitIndex }) => line(`term ${term}, commit index ${commitIndex}`));
   return [
-    ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots]]),
+    ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots, span(` ${upCount} of ${voters.length} up`)]]),
     ...logs.map((text) => [span('log     ', 'dim'), ...text]),
     ...renderClusterEvents(events.slice(0, 1), { atMs }).map((text) => [span('latest  ', 'dim'), ...text]),
   ];
@@ -65,7 +66,7 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   if (configuration?.phase === 'joint') return `${summary}.`;
   if (canElect) return `${summary}: enough to elect a leader.`;
   const quorumSize = getQuorumSize(voters.length);
-  if (respondingCount >= quorumSize) return `${summary}, but they do not reach each other.`;
+  if (respondingCount >= quorumSize) return `${summary}, but they cannot reach each other.`;
   return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
 
@@ -85,7 +86,7 @@ export function fitProblems(
   while (count > 1 && renderAllProblems(brief.slice(0, count), columns).length > rows) count--;
   const hidden = count === problems.length ? 'details' : pluralize(problems.length - count, 'more problem');
   const lines = renderAllProblems(brief.slice(0, count), columns).slice(0, rows);
-  return { lines, moreHint: line(`${hidden}: press !`, 'note') };
+  return { lines, moreHint: line(`press ! for ${hidden}`, 'note') };
 }
 
 /** Renders all problems, root cause first. */
@@ -100,7 +101,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
     ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
     ...suggestions
       // A suggestion that starts in lowercase is a shell command. Others are sentences.
-      .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand(text, columns - 2 * INDENT.length) : text))
+      .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand : wrapParagraph)(text, columns - 2 * INDENT.length))
       .map((text) => line(`${INDENT}${INDENT}${text}`)),
   ];
 }
@@ -111,13 +112,13 @@ export function describeMembershipChange(overview: ClusterOverview): string {
   if (configuration === null || configuration.phase === 'stable') return '';
   const memberChanges = nodes.flatMap((node) => {
     // `part` is the node's voting status: voter, learner, joining or leaving.
-    if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
-    return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
+    if (node.part === 'joining') return [`${getNodeLabel(node)} is joining`];
+    return node.part === 'leaving' ? [`${getNodeLabel(node)} is leaving`] : [];
   });
   const awaitedNames = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
   const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
-  return `Changing members (${configuration.phase})${details}.${waitingText}`;
+  return `Membership change (${configuration.phase})${details}.${waitingText}`;
 }
 
 /** Renders the node versions during an upgrade, and the notes on the monitored system. */
@@ -133,17 +134,17 @@ export function renderClusterEvents(
   const times = events.map((event) => formatRecentTime(event.atMs, atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
   const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
-  return events.map(({ node, message, type }, i) => [
+  return events.map((event, i) => [
     span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
-    span(`${node}${' '.repeat(nameWidth - measureText(node))}  `),
-    span(message, getEventStyle({ type, message })),
+    ...fitLine(line(event.node), nameWidth + 2),
+    span(event.message, getEventStyle(event)),
   ]);
 }
 
 /** Failures are red, and signs of trouble are orange. The types `answers` and `role` also cover recoveries. */
-function getEventStyle({ type, message }: Pick<ClusterEvent, 'type' | 'message'>): Style {
-  if (type === 'answers') return message === 'answers again' ? 'plain' : 'fatal';
-  if (type === 'role') return message.startsWith('became leader') ? 'plain' : 'note';
+function getEventStyle({ type, state, term }: ClusterEvent): Style {
+  if (type === 'answers') return state === 'running' ? 'plain' : 'fatal';
+  if (type === 'role') return term === undefined ? 'note' : 'plain';
   return type === 'slow' || type === 'healed' || type === 'fault' ? 'note' : 'plain';
 }
 
@@ -164,6 +165,6 @@ export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: numbe
       span(formatLockName(lock.name), 'bold'),
       span(`: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
     ]);
-  const totalLine = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  const totalLine = line(`${pluralize(locks.count, 'lock')} in total: raft lock --list`, 'dim');
   return lines.length === locks.count ? lines : [...lines, totalLine];
 }

@@ -56,15 +56,15 @@ function renderOutage(
   const downSinceMs = findNodeStateSinceMs(node, overview);
   const lastSeenText =
     downSinceMs === null
-      ? 'It has not answered since this command began.'
-      : `Last sign of life at ${formatRecentTime(downSinceMs, atMs)}, ${formatDuration(atMs - downSinceMs, 'compact')} ago.`;
+      ? 'The node has not answered since raft top started.'
+      : `Last seen at ${formatRecentTime(downSinceMs, atMs)}, ${formatDuration(atMs - downSinceMs, 'compact')} ago.`;
   const reason = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
   const reasonLines = reason === '' ? [] : wrapParagraph(`${reason[0]?.toUpperCase()}${reason.slice(1)}.`, columns);
   const outputLines = output.slice(-OUTPUT_LINES_MAX).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
     line(lastSeenText),
     ...reasonLines.map((text) => line(text, 'note')),
-    ...(outputLines.length === 0 ? [] : [EMPTY_LINE, line('Its last output (l shows more):', 'dim')]),
+    ...(outputLines.length === 0 ? [] : [EMPTY_LINE, line('Last output (press l for more):', 'dim')]),
     ...outputLines.map((text) => line(`  ${text}`)),
   ];
 }
@@ -73,7 +73,7 @@ function renderOutage(
 function inferExitReason(output: readonly string[]): string {
   if (output.length === 0) return '';
   const reason = parseStopReason(output);
-  if (reason === undefined) return 'it ended without a word: it was killed, or its machine went down';
+  if (reason === undefined) return 'it exited without logging a reason: it was killed, or its machine went down';
   return `it was stopped: ${reason}`;
 }
 
@@ -116,7 +116,7 @@ function listStatusFields(node: NodeOverview): readonly Field[] {
     ['membership', formatNullable(node.part)],
     ['term', formatNullable(node.term)],
     ['last index', formatNullable(node.lastIndex)],
-    ['committed index', formatNullable(node.commitIndex)],
+    ['commit index', formatNullable(node.commitIndex)],
     ['applied index', formatNullable(node.lastApplied)],
     ['id', formatNullable(node.id)],
     ['version', formatNullable(node.version)],

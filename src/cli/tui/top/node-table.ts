@@ -10,7 +10,7 @@ interface Column {
   /** 1 is the most important. A narrow screen drops the columns with the largest numbers first. */
   readonly priority: number;
   readonly title: string;
-  /** Replaces `title` on the full screen. The plain text keeps its titles, because scripts may read them. */
+  /** A shorter title for the full screen. */
   readonly screenTitle?: string;
   /** Wide enough for the longest value, so that the layout does not shift when values change. */
   readonly widthMin: number;
@@ -21,50 +21,14 @@ interface Column {
 
 /** The columns after name and role, in their order on the screen. */
 const COLUMNS: readonly Column[] = [
-  {
-    priority: 1,
-    title: 'lag',
-    widthMin: 6,
-    format: ({ lagMs }) => formatDuration(lagMs, 'compact'),
-    problemCodes: ['node-behind'],
-  },
-  {
-    priority: 5,
-    title: 'entries',
-    screenTitle: 'behind',
-    widthMin: 7,
-    format: ({ lagEntries }) => formatCount(lagEntries),
-  },
-  {
-    priority: 2,
-    title: 'disk p99',
-    widthMin: 6,
-    format: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
-    problemCodes: ['slow-disk'],
-  },
-  {
-    priority: 3,
-    title: 'rtt',
-    widthMin: 6,
-    format: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
-    problemCodes: ['slow-network'],
-  },
-  {
-    priority: 4,
-    title: 'event loop',
-    screenTitle: 'loop',
-    widthMin: 6,
-    format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
-    problemCodes: ['starved'],
-  },
+  { priority: 1, title: 'lag', ...showDuration('lagMs'), problemCodes: ['node-behind'] },
+  { priority: 5, title: 'behind', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
+  { priority: 2, title: 'disk p99', ...showDuration('diskP99Ms'), problemCodes: ['slow-disk'] },
+  { priority: 3, title: 'rtt', ...showDuration('roundTripMs'), problemCodes: ['slow-network'] },
+  { priority: 4, title: 'event loop', screenTitle: 'loop', ...showDuration('loopDelayMs'), problemCodes: ['starved'] },
   { priority: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
   { priority: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
-  {
-    priority: 8,
-    title: 'last contact',
-    widthMin: 6,
-    format: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
-  },
+  { priority: 8, title: 'last contact', ...showDuration('lastContactMs') },
   { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullable(term) },
   { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullable(lastIndex) },
   { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullable(commitIndex) },
@@ -72,6 +36,10 @@ const COLUMNS: readonly Column[] = [
   { priority: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
   { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => formatNullable(version) },
 ];
+
+function showDuration(key: keyof NodeOverview & `${string}Ms`): Pick<Column, 'widthMin' | 'format'> {
+  return { widthMin: '340 ms'.length, format: (node) => formatDuration(node[key] ?? null, 'compact') };
+}
 
 const COLUMN_GAP = '  ';
 /** The width reserved for the `>` that marks the selected node. */
@@ -99,7 +67,7 @@ export function renderNodeTable(
       ...fitLine([span(getNodeLabel(node), isSelected ? 'selected' : node.reachable ? 'bold' : 'fatal')], nameWidth),
       span(COLUMN_GAP),
       span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
-      ...visibleColumns.map((column) => renderCell(column, node, overview, isScreen)),
+      ...visibleColumns.map((column) => renderCell(column, node, overview)),
     ];
   });
   return [heading, ...rows];
@@ -123,15 +91,14 @@ function formatTitle(column: Column): string {
 }
 
 /** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
-function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview, isScreen: boolean): Span {
+function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
   const showsProblem = problems.some(
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.format(node);
   const width = getColumnWidth(column);
-  if (showsProblem && !(isScreen && text === UNKNOWN_VALUE)) return span(`!${text}`.padStart(width), 'note');
-  if (!node.reachable) return span(text.padStart(width), 'removed');
-  return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : 'plain');
+  if (showsProblem && text !== UNKNOWN_VALUE) return span(`!${text}`.padStart(width), 'note');
+  return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : node.reachable ? 'plain' : 'removed');
 }
 
 function getRoleStyle({ reachable }: NodeOverview, role: string): Style {

@@ -2,7 +2,6 @@
 // in time.
 
 import type { ReactElement } from 'react';
-import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
@@ -10,15 +9,24 @@ import { buildRecordedTimeline } from '../../../operate/recording/lanes.ts';
 import { buildNarrative } from '../../../operate/recording/narrative.ts';
 import type { Recording } from '../../../operate/recording/read-recording.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
-import { getKeyName, type Key } from '../screen/keys.ts';
-import { type Line, line, span } from '../screen/line.ts';
+import { getKeyName, type Key, type KeyHelp } from '../screen/keys.ts';
+import { type Line, span } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from './top-state.ts';
+import { renderKeys } from './top-status.tsx';
 import { renderTopScreen } from './top-view.tsx';
 
 const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
+
+const PLAYBACK_KEYS: readonly KeyHelp[] = [
+  ['Space', 'play'],
+  ['← →', 'step'],
+  ['n N', 'event'],
+  ['< >', 'speed'],
+  ['q', 'quit'],
+];
 
 /** The minimum interval between redraws. At high speeds, overviews are skipped instead of drawn faster. */
 const DRAW_INTERVAL_MS_MIN = 50;
@@ -161,11 +169,7 @@ class RecordingPlayer {
   #renderStatusLine(): Line {
     const [startsAtMs, endsAtMs] = [this.#overviews[0], this.#overviews.at(-1)].map((overview) => overview?.atMs ?? 0);
     const elapsed = `${formatDuration(this.#currentTimeMs - (startsAtMs ?? 0), 'compact')} of ${formatDuration((endsAtMs ?? 0) - (startsAtMs ?? 0), 'compact')}`;
-    const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'stopped';
-    const keys = 'Space plays and stops, ← → step, n N next event, < > speed, q quits';
-    return [
-      span(`${formatRecentTime(this.#currentTimeMs, this.#currentTimeMs)}  ${elapsed}  ${playbackLabel}  `, 'bold'),
-      ...line(keys, 'dim'),
-    ];
+    const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'paused';
+    return [span(`${elapsed}  ${playbackLabel}  `, 'bold'), ...renderKeys(PLAYBACK_KEYS)];
   }
 }

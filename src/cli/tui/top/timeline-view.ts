@@ -14,15 +14,16 @@ import {
 } from '../../../operate/monitor/timeline/cells.ts';
 import { classifyPhase, type Phase } from '../../../operate/monitor/timeline/phase.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { fitLine, type Line, type Span, type Style, span, type TerminalSize, truncateLine } from '../screen/line.ts';
+import { fitLine, type Line, measureLine, type Span, type Style, span, type TerminalSize } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
+import { findAxisMax, renderAreaChart, renderSparkline } from './chart.ts';
 
 /** The style `kind` only picks a colour. The symbols differ, so that lanes are readable without it. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [symbol: string, label: string, style: Style]>> = {
-  leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
+  leader: ['■', 'leader', 'kind'],
   // The node runs, but is neither the leader nor following it.
-  'no-contact': ['░', 'no contact', 'note'],
+  'no-contact': ['~', 'no contact', 'note'],
   down: ['x', 'down', 'fatal'],
   paused: ['=', 'paused', 'fatal'],
   // The node does not respond, but may be running.
@@ -37,13 +38,18 @@ const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 
 
 const MARKER_WIDTH = 2;
 
-/** The width to the right of the lanes and charts, for the current phase or value. */
-const CURRENT_WIDTH = ' no contact'.length;
+/** The width to the left of a chart, for its scale. */
+export const SCALE_WIDTH = '500 ms │'.length;
 
+const formatLatency = (ms: number | null) => formatDuration(ms, 'compact');
+
+/** `palette` names the styles that colour a chart. */
 const CHARTS = {
-  writesPerSecond: { label: 'writes', style: 'index', format: (value: number | null) => `${formatCount(value)}/s` },
-  commitP99Ms: { label: 'p99', style: 'term', format: (value: number | null) => formatDuration(value, 'compact') },
+  writesPerSecond: { title: 'Writes/s', palette: 'rate', format: formatCount },
+  commitP99Ms: { title: 'Commit p99', palette: 'latency', format: formatLatency },
 } as const;
+
+type ChartMetric = keyof typeof CHARTS;
 
 export interface TimelineInput {
   readonly overview: ClusterOverview;
@@ -55,9 +61,6 @@ export interface TimelineInput {
   readonly zoom: number;
 }
 
-const BAR_GLYPHS = ' ▁▂▃▄▅▆▇█';
-const BAR_STEPS_PER_ROW = BAR_GLYPHS.length - 1;
-
 /** Builds a timeline from a single overview, with only the history that the nodes themselves report. */
 export function buildInitialTimeline(overview: ClusterOverview): Timeline {
   const timeline = new Timeline({ intervalMs: 1_000 });
@@ -65,50 +68,35 @@ export function buildInitialTimeline(overview: ClusterOverview): Timeline {
   return timeline;
 }
 
-/** Renders the lanes for a panel of `size`, with the time that they cover and their legend. */
-export function renderLanes(input: TimelineInput, { columns, rows }: TerminalSize) {
-  const grid = buildScreenGrid(input, columns);
+/** Renders the lanes for a panel of `size`. A spare row gets the legend. */
+export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, rows }: TerminalSize): readonly Line[] {
   const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
   const lines = lanes.map(({ node, phases }): Line => {
     const isSelected = node.url === input.selectedUrl;
     const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), isSelected ? 'selected' : 'bold')];
-    const phase = classifyPhase(node, input.overview);
-    const [, current, style] = PHASE_APPEARANCE[phase];
     // The last column is empty until half of its time has passed, and would blink.
-    const lane = renderLane(phases.with(-1, phases.at(-1) ?? phase));
-    return [...fitLine(label, computeGutterWidth(input.overview)), ...lane, span(` ${current}`, style)];
+    const lane = renderLane(phases.with(-1, phases.at(-1) ?? classifyPhase(node, input.overview)));
+    return [...fitLine(label, columns - grid.count), ...lane];
   });
-  // The lanes of leader and followers explain themselves, by the word beside them.
-  const legend = renderLegend(
-    lanes,
-    PHASES.filter((phase) => phase !== 'leader' && phase !== 'follower'),
-  );
-  const seconds = Math.round((grid.cellMs * grid.count) / 1000);
-  return {
-    lines,
-    period: `last ${seconds < 300 ? `${seconds} s` : formatDuration(seconds * 1000, 'compact')}`,
-    legend,
-  };
+  const blanks = Array.from({ length: Math.max(0, rows - lines.length - 1) }, () => []);
+  return [...lines, ...blanks, renderLegend(lanes, columns)];
 }
 
-/** Renders a chart on the time axis of the lanes. A tall chart also shows the top of its scale. */
-export function renderChart(
-  input: TimelineInput,
-  metric: keyof typeof CHARTS,
-  { columns, rows }: TerminalSize,
-): readonly Line[] {
-  const { label, style, format } = CHARTS[metric];
-  const grid = buildScreenGrid(input, columns);
-  const values = computeThroughputCells(input.timeline.steps, grid).map((cell) => cell[metric]);
-  return renderSparkline(values, { columns: grid.count, rows }).map((bars, i) => {
-    const gutterText = i === rows - 1 ? `  ${label}` : i === 0 && rows > 2 ? format(findAxisMax(values)) : '';
-    const current = i === rows - 1 ? ` ${format(input.overview.history[metric].at(-1) ?? null)}` : '';
-    return [
-      span(gutterText.padEnd(computeGutterWidth(input.overview)), 'dim'),
-      span(bars, style),
-      span(current, 'bold'),
-    ];
-  });
+/** Prepares a chart of `count` columns, beside its scale, that covers the same time as the lanes' `grid`. */
+export function buildChart(input: TimelineInput, metric: ChartMetric, grid: TimeGrid, count: number) {
+  const { title, palette, format } = CHARTS[metric];
+  const cellMs = (grid.cellMs * grid.count) / count;
+  const dotGrid = { toMs: grid.toMs, cellMs: cellMs / 2, count: 2 * count };
+  const values = computeThroughputCells(input.timeline.steps, dotGrid).map((cell) => cell[metric]);
+  const axisMax = findAxisMax(values);
+  const render = ({ columns, rows }: TerminalSize) =>
+    renderAreaChart(values, rows).map((dots, i): Line => {
+      const isMiddle = rows >= 5 && i === Math.floor(rows / 2);
+      const label = i === 0 ? format(axisMax) : isMiddle ? format(axisMax / 2) : i === rows - 1 ? '0' : '';
+      const shade = i + 1 <= rows / 3 ? 'high' : i + 1 <= (2 * rows) / 3 ? 'middle' : 'low';
+      return [span(`${label} │`.padStart(columns - count), 'dim'), span(dots, `${palette}-${shade}`)];
+    });
+  return { title, current: format(input.overview.history[metric].at(-1) ?? null), grid: { cellMs, count }, render };
 }
 
 /** Renders the lanes, charts, time axis and legend of the plain text output. */
@@ -124,19 +112,17 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
     span(`  ${label}${' '.repeat(Math.max(0, gutterWidth - MARKER_WIDTH - measureText(label)))}`),
     ...rest,
   ];
-  const renderChartRow = (label: string, value: string, metric: keyof typeof CHARTS) => {
-    const bars = renderSparkline(
-      cells.map((cell) => cell[metric]),
-      { columns: grid.count, rows: 1 },
-    );
-    return renderRow(`${label.padEnd(labelWidth)} ${value.padStart('340 ms'.length)}`, [span(bars.join(''))]);
+  const renderChartRow = (label: string, metric: ChartMetric) => {
+    const value = CHARTS[metric].format(overview.history[metric].at(-1) ?? null);
+    const bars = renderSparkline(cells.map((cell) => cell[metric]));
+    return renderRow(`${label.padEnd(labelWidth)} ${value.padStart('340 ms'.length)}`, [span(bars)]);
   };
   return [
     ...lanes.map(({ node, phases }) => renderRow(getNodeLabel(node), renderLane(phases))),
-    renderChartRow('writes/s', formatCount(overview.history.writesPerSecond.at(-1) ?? null), 'writesPerSecond'),
-    renderChartRow('commit p99', formatDuration(overview.history.commitP99Ms.at(-1) ?? null, 'compact'), 'commitP99Ms'),
-    renderRow(`${formatDuration(grid.cellMs, 'compact')} a column`, [span(formatTimeAxis(grid, overview))]),
-    truncateLine([span('  '), ...renderLegend(lanes), span('   ')], columns),
+    renderChartRow('writes/s', 'writesPerSecond'),
+    renderChartRow('commit p99', 'commitP99Ms'),
+    renderRow(`${formatDuration(grid.cellMs, 'compact')} per column`, [span(formatTimeAxis(grid, overview))]),
+    [span('  '), ...renderLegend(lanes, columns - MARKER_WIDTH)],
   ];
 }
 
@@ -147,13 +133,10 @@ function listLanes({ nodes, timeline }: TimelineInput, grid: TimeGrid) {
   });
 }
 
-/** Computes the width to the left of the lanes: marker, name and a space. */
-function computeGutterWidth({ nodes }: ClusterOverview): number {
-  return MARKER_WIDTH + Math.max('writes'.length, ...nodes.map((node) => measureText(getNodeLabel(node)))) + 1;
-}
-
-function countCells(overview: ClusterOverview, columns: number): number {
-  return Math.max(1, columns - computeGutterWidth(overview) - CURRENT_WIDTH);
+/** Returns the columns that are left after marker, name and a space, or after the scale of a chart below. */
+function countCells({ nodes }: ClusterOverview, columns: number): number {
+  const labelWidths = nodes.map((node) => MARKER_WIDTH + measureText(getNodeLabel(node)) + 1);
+  return Math.max(1, columns - Math.max(SCALE_WIDTH, ...labelWidths));
 }
 
 /** Returns as many consecutive nodes as fit in `rows`, including the one at `url`. */
@@ -193,15 +176,16 @@ function clampScale(scale: number): number {
   return Math.max(0, Math.min(scale, SECONDS_PER_CELL.length - 1));
 }
 
-/** Unless the user has zoomed, stretches a short history over the whole width. */
-function buildScreenGrid(input: TimelineInput, columns: number): TimeGrid {
+/** Unless the user has zoomed, stretches a short history over the whole width, and shows at least its last minute. */
+export function buildScreenGrid(input: TimelineInput, columns: number): TimeGrid {
   const { overview, timeline, zoom } = input;
   const { atMs } = overview;
   const grid = buildGrid(input, countCells(overview, columns));
   const lanesFromMs = Math.min(atMs - 1000, ...timeline.lanes.map(({ periods }) => periods[0]?.fromMs ?? atMs));
   const chartsFromMs = (timeline.firstOverviewAtMs ?? atMs) - HISTORY_SECONDS * 1000;
-  const cellMs = (atMs - Math.max(lanesFromMs, chartsFromMs)) / grid.count;
-  return zoom === 0 && cellMs > 0 && cellMs < grid.cellMs ? { ...grid, toMs: atMs, cellMs } : grid;
+  const spanMsMax = Math.max(grid.cellMs * grid.count, HISTORY_SECONDS * 1000);
+  const cellMs = Math.min(atMs - Math.max(lanesFromMs, chartsFromMs), spanMsMax) / grid.count;
+  return zoom === 0 && cellMs > 0 && cellMs !== grid.cellMs ? { ...grid, toMs: atMs, cellMs } : grid;
 }
 
 function buildGrid({ overview, timeline, zoom }: TimelineInput, cellCount: number): TimeGrid {
@@ -234,45 +218,12 @@ function formatTimeAxis({ toMs, cellMs, count: cellCount }: TimeGrid, { atMs }: 
     : lastTimeText.padStart(cellCount);
 }
 
-function renderLegend(lanes: ReturnType<typeof listLanes>, explained = PHASES): Line {
-  return explained
-    .filter((phase) => lanes.some(({ phases }) => phases.includes(phase)))
-    .flatMap((phase, i) => {
-      const [symbol, label, style] = PHASE_APPEARANCE[phase];
-      return [span(`${i === 0 ? '' : '   '}${symbol.repeat(2)} `, style), span(label, 'dim')];
-    });
-}
-
-/**
- * Renders the last `columns` values as a bar chart that is `rows` lines high, newest on the right. Zero gets the
- * lowest bar and any positive value a higher one, so that an outage stands out. Unknown values get no bar.
- */
-export function renderSparkline(
-  values: readonly (number | null)[],
-  { columns, rows }: { readonly columns: number; readonly rows: number },
-): readonly string[] {
-  const shown = columns > 0 ? values.slice(-columns) : [];
-  const axisMax = findAxisMax(shown);
-  const heights = shown.map((value) =>
-    value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * BAR_STEPS_PER_ROW - 1)),
-  );
-  return Array.from({ length: rows }, (_, row) => {
-    const stepsBelow = (rows - 1 - row) * BAR_STEPS_PER_ROW;
-    return heights
-      .map((height) => getBarCharacter(height - stepsBelow))
-      .join('')
-      .padStart(columns);
+/** Explains the symbols in the lanes. If not all fit, leaves out the first ones, which are the easiest to guess. */
+function renderLegend(lanes: ReturnType<typeof listLanes>, columns: number): Line {
+  const items = PHASES.filter((phase) => lanes.some(({ phases }) => phases.includes(phase))).map((phase) => {
+    const [symbol, label, style] = PHASE_APPEARANCE[phase];
+    return [span(symbol, style), span(` ${label}`, 'dim'), span('  ')];
   });
-}
-
-function getBarCharacter(eighths: number): string {
-  return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
-}
-
-/** Rounds the maximum up to 1, 2, 5, 10, 20, 50 and so on. An axis that ended at the exact maximum would change every second. */
-function findAxisMax(values: readonly (number | null)[]): number {
-  const value = Math.max(0, ...values.map((each) => each ?? 0));
-  if (value === 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(value));
-  return ([1, 2, 5].find((step) => value <= step * power) ?? 10) * power;
+  while (items.length > 1 && measureLine(items.flat().slice(0, -1)) > columns) items.shift();
+  return items.flat().slice(0, -1);
 }

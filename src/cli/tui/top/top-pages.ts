@@ -29,8 +29,10 @@ export function buildCurrentPage(
   const node = findSelectedNode(state, overview);
   const name = node === undefined ? '' : getNodeLabel(node);
   switch (page.type) {
-    case 'help':
-      return { title: 'Help', ...buildHelpPage(listHelpEntries(state), TOP_LEGEND, size) };
+    case 'help': {
+      const entries = [...GENERAL_KEY_HELP, ...(state.canChangeCluster ? ACTION_KEY_HELP : []), ...COLUMN_HELP];
+      return { title: 'Help', ...buildHelpPage(entries, TOP_LEGEND, size) };
+    }
     case 'problems': {
       const problems = mergeBusyMachines(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
@@ -54,7 +56,7 @@ export function buildCurrentPage(
 
 function renderOutput(node: NodeOverview, state: TopState): readonly Line[] {
   const matching = getNodeOutput(node, state)?.filter((text) => includesIgnoreCase(text, state.filter));
-  return matching?.flatMap((text) => wrapToLines(text, measurePage(state.size).columns)) ?? [line('Reading...', 'dim')];
+  return matching?.flatMap((text) => wrapToLines(text, measurePage(state.size).columns)) ?? [line('Loading...', 'dim')];
 }
 
 function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
@@ -63,44 +65,33 @@ function getNodeOutput(node: NodeOverview, { output }: TopState): readonly strin
 
 const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'select a node'],
-  ['Enter', 'details of this node, or why it has ended; Esc goes back'],
-  ['l', 'its output'],
-  ['i', 'its log in the inspector; q comes back'],
-  ['/', 'show only nodes, events and output with a text'],
-  ['!', 'all problems, with what to do'],
+  ['Enter', 'show the details of the node, or why it is down'],
+  ['l', 'show the output of its process'],
+  ['i', 'open its Raft log in the inspector; q returns here'],
+  ['/', 'filter nodes, events and output'],
+  ['!', 'list all problems and their fixes'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
   ['+ -', 'zoom the timeline in or out'],
-  ['p Space', 'freeze the screen, and go on; the nodes run'],
-  ['?', 'this help'],
+  ['p Space', 'freeze or unfreeze the screen; the nodes keep running'],
   ['q', 'quit'],
 ];
 
 /** The keys that change the cluster. Each asks for confirmation. */
 const ACTION_KEY_HELP: readonly KeyHelp[] = [
   ['S', 'stop the selected node'],
-  ['R', 'start it again'],
-  ['K', 'kill it, as a crash would'],
+  ['R', 'start it'],
+  ['K', 'kill it with SIGKILL'],
   ['T', 'transfer leadership to it'],
 ];
 
 const COLUMN_HELP: readonly KeyHelp[] = [
   ['', ''],
-  ['lag', 'the age of the first entry that the node lacks'],
-  ['behind', 'how many entries it lacks'],
-  ['disk p99', 'time of a write to disk with its fdatasync: 1 in 100 takes longer'],
-  ['rtt', 'from the leader to the node and back, with its write to disk'],
+  ['lag', 'age of the oldest entry that the node is missing'],
+  ['behind', 'number of entries that the node is missing'],
+  ['disk p99', 'time to write and sync the log, 99th percentile'],
+  ['rtt', 'round trip from the leader, including the disk write'],
   ['loop', 'event loop delay: high if the process is short of CPU'],
-  ['p99', 'time to commit a write: 1 in 100 takes longer'],
+  ['Commit p99', 'time to commit a write, 99th percentile'],
 ];
 
-/** Lists the lines of the help. The action keys go before the last two general keys, `?` and `q`. */
-function listHelpEntries({ canChangeCluster }: { readonly canChangeCluster: boolean }): readonly KeyHelp[] {
-  return [
-    ...GENERAL_KEY_HELP.slice(0, -2),
-    ...(canChangeCluster ? ACTION_KEY_HELP : []),
-    ...GENERAL_KEY_HELP.slice(-2),
-    ...COLUMN_HELP,
-  ];
-}
-
-const TOP_LEGEND = [line('! marks a problem, - is unknown', 'dim')];
+const TOP_LEGEND = [line('! marks a problem, - an unknown value', 'dim')];

@@ -6,14 +6,9 @@ import { getKeyName, type Key } from '../screen/keys.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
+import { FRAME_WIDTH, planLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
-import {
-  getTimelineColumns,
-  type NodeActionRequest,
-  type NodeOutput,
-  type TopEvent,
-  type TopState,
-} from './top-state.ts';
+import type { NodeActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 
 const ACTIONS_BY_KEY: Readonly<Record<string, NodeActionRequest['action']>> = {
   S: 'stop',
@@ -36,7 +31,8 @@ export function reduceTop(
       if (zoomSteps === 0) return nextState;
       // Limit the new zoom to the scales that exist.
       const view = { overview, timeline, zoom: state.zoom };
-      return { ...nextState, zoom: adjustZoom(zoomSteps, view, getTimelineColumns(state.size)) };
+      const { lanesWidth } = planLayout(state.size, overview.nodes.length);
+      return { ...nextState, zoom: adjustZoom(zoomSteps, view, lanesWidth - FRAME_WIDTH) };
     }
     case 'message-expired':
       return state.message === event.message ? { ...state, message: undefined } : state;
@@ -161,7 +157,7 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
   // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
-  return { ...state, message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false } };
+  return { ...state, message: { text: `Run on the host of ${getNodeLabel(node)}: ${command}`, isFailure: false } };
 }
 
 /** Stores new output. If the output page was scrolled to its end, it stays at the end. */

@@ -50,16 +50,6 @@ export type TopEvent =
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
   | { readonly type: 'action-finished'; readonly text: string; readonly isFailure: boolean };
 
-/** Whether the panels stand side by side. */
-export function isWide({ columns, rows }: TerminalSize): boolean {
-  return columns >= 120 && rows >= 20;
-}
-
-/** Returns the width inside the panels of the timeline. */
-export function getTimelineColumns(size: TerminalSize): number {
-  return (isWide(size) ? Math.floor(size.columns / 2) : size.columns) - 4;
-}
-
 export function createTopState(
   size: TerminalSize,
   { canChangeCluster, isLocal = canChangeCluster }: { readonly canChangeCluster: boolean; readonly isLocal?: boolean },

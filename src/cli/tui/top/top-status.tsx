@@ -8,9 +8,9 @@ import { type Line, line, measureLine, span } from '../screen/line.ts';
 import type { TopState } from './top-state.ts';
 
 const ACTION_TEXTS = {
-  stop: { verb: 'Stop', running: 'Stopping', effect: 'It shuts down and keeps its data.' },
-  start: { verb: 'Start', running: 'Starting', effect: 'It starts with the data it has.' },
-  kill: { verb: 'Kill', running: 'Killing', effect: 'It exits at once, as in a crash.' },
+  stop: { verb: 'Stop', running: 'Stopping', effect: 'The node shuts down cleanly and keeps its data.' },
+  start: { verb: 'Start', running: 'Starting', effect: 'The node starts with its existing data.' },
+  kill: { verb: 'Kill', running: 'Killing', effect: 'The node gets SIGKILL, as in a crash.' },
   transfer: {
     verb: 'Transfer leadership to',
     running: 'Transferring leadership to',
@@ -48,19 +48,20 @@ export function renderKeyBar({ canChangeCluster }: TopState, columns: number): L
   return renderKeys(keys);
 }
 
-function renderKeys(keys: readonly KeyHelp[]): Line {
+export function renderKeys(keys: readonly KeyHelp[]): Line {
   return keys.flatMap(([key, what], i) => [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${what}`)]);
 }
 
 /** Renders what replaces the key hints in the status line, if anything: a prompt, a message or the active modes. */
 export function renderNotice(state: TopState, atMs: number): Line | undefined {
   const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
-  if (isTypingFilter) return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
+  if (isTypingFilter)
+    return [span('/', 'bold'), span(`${filter}_`), span('   Enter applies the filter, Esc clears it', 'dim')];
   if (pendingAction?.phase === 'running')
     return line(`${ACTION_TEXTS[pendingAction.action].running} ${pendingAction.nodeName}...`, 'note');
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
-  const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
-  const filterText = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
+  const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p resumes` : '';
+  const filterText = filter === '' ? '' : `Filter ${JSON.stringify(filter)}: Esc clears it`;
   const text = [frozenText, filterText].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');
 }

@@ -1,13 +1,14 @@
-// The screen of `raft top`. The sizes of its panels depend only on the terminal and the number of nodes, so that
-// nothing moves when a problem appears. The input is an overview: the status of all nodes at one point in time.
+// The screen of `raft top`. The input is an overview: the status of all nodes at one point in time.
 
 import { Box } from 'ink';
 import type { ReactElement, ReactNode } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
+import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
-import { type Line, line, measureLine, span, type TerminalSize, wrapSpans } from '../screen/line.ts';
+import { type Line, line, measureLine, span, wrapSpans } from '../screen/line.ts';
+import { renderTimeTicks } from './chart.ts';
 import {
   describeLeader,
   describeMembershipChange,
@@ -18,35 +19,29 @@ import {
   renderUpgradeStatus,
   renderWriteStatus,
 } from './health-lines.ts';
-import { renderFields } from './node-detail.ts';
+import { renderFields, renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import { renderNodeTable } from './node-table.ts';
 import {
+  buildChart,
   buildInitialTimeline,
-  renderChart,
+  buildScreenGrid,
   renderLanes,
+  SCALE_WIDTH,
   selectVisibleNodes,
   type TimelineInput,
 } from './timeline-view.ts';
+import { FRAME_WIDTH, planLayout, type TopLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
-import { getTimelineColumns, isWide, type TopState } from './top-state.ts';
+import type { TopState } from './top-state.ts';
 import { Confirmation, renderKeyBar, renderNotice } from './top-status.tsx';
-
-/** Below this height, the health has no frame, which leaves two more rows for nodes. */
-const FRAMED_ROWS_MIN = 16;
-
-/** From this height on, the health is taller, and each chart has a panel of its own. */
-const TALL_ROWS_MIN = 36;
 
 interface ViewProps extends TimelineInput {
   readonly state: TopState;
+  readonly layout: TopLayout;
 }
 
-interface SizedProps extends ViewProps {
-  readonly height: number;
-}
-
-export const WAITING_SCREEN = <Rows>{[line('Asking the nodes...', 'dim')]}</Rows>;
+export const WAITING_SCREEN = <Rows>{[line('Connecting to the nodes...', 'dim')]}</Rows>;
 
 /** `keyBar` replaces the usual keys in the status bar. */
 export function renderTopScreen(
@@ -65,19 +60,17 @@ export function renderTopScreen(
       </Page>
     );
   const nodes = filterAndSortNodes(overview, state);
-  const view = { state, overview, timeline, nodes, zoom, selectedUrl: findSelectedNode(state, overview)?.url ?? '' };
-  const isFramed = size.rows >= FRAMED_ROWS_MIN;
-  const healthHeight = isFramed ? (size.rows < TALL_ROWS_MIN ? 6 : 8) : 3;
-  const freeRows = size.rows - 1 - healthHeight;
-  const tableHeight = overview.nodes.length + 3;
-  const historyHeight = freeRows - tableHeight < 3 ? 0 : freeRows - tableHeight;
+  const layout = planLayout(size, overview.nodes.length);
+  const selectedUrl = findSelectedNode(state, overview)?.url ?? '';
+  const view = { state, overview, timeline, nodes, zoom, selectedUrl, layout };
+  const { isFramed, healthHeight } = layout;
   const brief = fitProblems(overview, { columns: Number.POSITIVE_INFINITY, rows: 2 });
   const moreHint = isFramed ? [] : brief.moreHint;
   const keys = keyBar ?? renderKeyBar(state, size.columns - measureLine(moreHint));
   return (
     <Screen size={size} status={notice ?? keys} statusRight={notice ? [] : moreHint}>
       {isFramed ? (
-        <Health {...view} height={healthHeight} />
+        <Health {...view} />
       ) : (
         <Rows height={healthHeight}>
           {[
@@ -86,34 +79,28 @@ export function renderTopScreen(
           ]}
         </Rows>
       )}
-      <Nodes {...view} height={freeRows - historyHeight} />
-      {historyHeight > 0 && <History {...view} height={historyHeight} />}
+      <Nodes {...view} />
+      {layout.historyHeight > 0 && <History {...view} />}
       <Confirmation state={state} />
     </Screen>
   );
 }
 
-function Health(view: SizedProps): ReactNode {
-  const { overview, state, height } = view;
+function Health({ overview, layout }: ViewProps): ReactNode {
   const { problems, atMs, system } = overview;
-  const isSplit = isWide(state.size);
-  const columns = getTimelineColumns(state.size);
+  const { isWide, healthHeight: height, healthWidth } = layout;
+  const columns = healthWidth - FRAME_WIDTH;
   const status = wrapSpans(renderWriteStatus(overview), columns, ' ');
   const leader = line(describeLeader(overview), overview.leader === null ? 'note' : 'key');
   const clock = span(formatRecentTime(atMs, atMs), 'dim');
-  const { lines, moreHint } = fitProblems(overview, { columns, rows: height - 2 - (isSplit ? 0 : status.length) });
-  const top = [...status, ...(isSplit ? [leader] : lines), ...renderUpgradeStatus(overview, columns)];
+  const { lines, moreHint } = fitProblems(overview, { columns, rows: height - 2 - (isWide ? 0 : status.length) });
+  const top = [...status, ...(isWide ? [leader] : lines), ...renderUpgradeStatus(overview, columns)];
   const body = [...top, ...renderLocks(overview, height - 2 - top.length)];
   const title = line(system?.title ?? 'Cluster', 'bold');
-  const tone = overview.canWrite
-    ? problems.length === 0
-      ? 'dim'
-      : 'note'
-    : overview.writes === 'unknown'
-      ? 'note'
-      : 'fatal';
+  const isRefusing = !overview.canWrite && overview.writes !== 'unknown';
+  const tone = isRefusing ? 'fatal' : overview.canWrite && problems.length === 0 ? 'dim' : 'note';
   const facts = renderClusterFacts(overview);
-  if (!isSplit) {
+  if (!isWide) {
     const hasRoom = measureLine([...title, ...leader, clock]) + 4 <= columns;
     return (
       <Panel
@@ -129,7 +116,7 @@ function Health(view: SizedProps): ReactNode {
   }
   return (
     <Box height={height}>
-      <Panel title={title} titleRight={[clock]} tone={tone} width={columns + 4}>
+      <Panel title={title} titleRight={[clock]} tone={tone} width={healthWidth}>
         {[...body, ...facts]}
       </Panel>
       <Panel title={line('Problems', 'bold')} footer={moreHint} tone={tone}>
@@ -139,13 +126,13 @@ function Health(view: SizedProps): ReactNode {
   );
 }
 
-function Nodes({ overview, nodes, selectedUrl, state, height }: SizedProps): ReactNode {
+function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: height } }: ViewProps): ReactNode {
   const visible = selectVisibleNodes(nodes, selectedUrl, height - 3);
   const count = visible.length < overview.nodes.length ? `${visible.length} of ${overview.nodes.length} nodes, ` : '';
   return (
     <Panel
       title={line('Nodes', 'bold')}
-      titleRight={line(`${count}by ${state.sort}`, 'dim')}
+      titleRight={line(`${count}sorted by ${state.sort}`, 'dim')}
       footer={line(describeMembershipChange(overview), 'note')}
       height={height}
     >
@@ -154,61 +141,70 @@ function Nodes({ overview, nodes, selectedUrl, state, height }: SizedProps): Rea
   );
 }
 
-/** The timeline, and beside or below it the events. A wide and tall screen also shows the selected node. */
-function History(view: SizedProps): ReactNode {
-  const { overview, state, height } = view;
-  const isSplit = isWide(state.size);
-  const isTall = state.size.rows >= TALL_ROWS_MIN;
-  const eventRows = isTall ? Math.floor(height / 4) : height - overview.nodes.length - 4;
-  const hasEvents = isSplit || eventRows >= 3;
-  const node = isSplit && height >= 20 ? findSelectedNode(state, overview) : undefined;
-  const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
+/** The lanes, the charts and the events. A wide and tall screen also shows the selected node. */
+function History(view: ViewProps): ReactNode {
+  const { overview, state, layout } = view;
+  const { isWide, isStacked, lanesWidth, historyHeight } = layout;
+  const grid = buildScreenGrid(view, lanesWidth - FRAME_WIDTH);
+  const chartColumns = (isStacked ? lanesWidth : state.size.columns - lanesWidth) - FRAME_WIDTH;
+  // Below the lanes, the charts have the same columns as the lanes.
+  const count = isStacked ? grid.count : chartColumns - SCALE_WIDTH;
+  // `system` is set only for etcd, which does not report its commit latency.
+  const metrics = overview.system ? (['writesPerSecond'] as const) : (['writesPerSecond', 'commitP99Ms'] as const);
+  const charts = (layout.hasCharts ? metrics : []).map((metric) => {
+    const chart = buildChart(view, metric, grid, count);
+    const axis = renderTimeTicks(chart.grid, chartColumns);
+    return (
+      <Panel key={metric} title={line(chart.title, 'bold')} titleRight={line(chart.current, 'bold')} axis={axis}>
+        {chart.render}
+      </Panel>
+    );
+  });
+  const events = layout.hasEvents && <Events {...view} />;
+  const hasSidebar = isStacked && isWide;
+  const node = hasSidebar ? findSelectedNode(state, overview) : undefined;
   return (
-    <Box height={height} flexDirection={isSplit ? 'row' : 'column'}>
-      <Timeline {...view} height={isSplit || !hasEvents ? height : height - eventRows} />
+    <Box height={historyHeight}>
+      <Box width={lanesWidth} flexShrink={0} flexDirection="column">
+        <Lanes {...view} grid={grid} />
+        {isStacked && charts}
+        {!hasSidebar && events}
+      </Box>
       <Box flexGrow={1} flexDirection="column">
+        {!isStacked && charts}
         {node && (
           <Panel title={line(getNodeLabel(node), 'bold')} titleRight={line('selected', 'dim')} height={13}>
-            {({ columns }) => renderFields(node, columns)}
+            {({ columns }) =>
+              node.state === 'running'
+                ? renderFields(node, columns)
+                : renderNodeDetail(node, { ...overview, problems: [] }, columns)
+            }
           </Panel>
         )}
-        {hasEvents && (
-          <Panel title={line('Events', 'bold')}>
-            {({ rows }) => renderClusterEvents(events.slice(0, rows), overview)}
-          </Panel>
-        )}
+        {hasSidebar && events}
       </Box>
     </Box>
   );
 }
 
-/** The lanes and the two charts, which share a time axis. If rows are scarce, each chart is one row below the lanes. */
-function Timeline(view: SizedProps): ReactNode {
-  const { overview, state, height } = view;
-  const columns = getTimelineColumns(state.size);
-  const { lines, period, legend } = renderLanes(view, { columns, rows: height - 2 });
-  const lanesHeight = overview.nodes.length + 2;
-  const chartSize = { columns, rows: Math.max(1, Math.floor((height - lanesHeight) / 2)) };
-  const hasChartPanels = height - lanesHeight >= 8;
-  const drawWrites = (size: TerminalSize) => renderChart(view, 'writesPerSecond', size);
-  const drawLatency = (size: TerminalSize) => renderChart(view, 'commitP99Ms', size);
-  const count = lines.length < view.nodes.length ? `${lines.length} of ${view.nodes.length} nodes, ` : '';
+function Lanes({ grid, ...view }: ViewProps & { readonly grid: TimeGrid }): ReactNode {
+  const { lanesHeight, lanesWidth } = view.layout;
+  const [shown, total] = [lanesHeight - 2, view.nodes.length];
   return (
-    <Box width={columns + 4} height={height} flexShrink={0} flexDirection="column">
-      <Panel
-        title={line('Timeline', 'bold')}
-        titleRight={line(count + period, 'dim')}
-        footer={legend}
-        height={hasChartPanels ? lanesHeight : height}
-      >
-        {hasChartPanels ? lines : [...lines, ...drawWrites(chartSize), ...drawLatency(chartSize)]}
-      </Panel>
-      {hasChartPanels && (
-        <Panel title={line('Writes', 'bold')} height={Math.ceil((height - lanesHeight) / 2)}>
-          {drawWrites}
-        </Panel>
-      )}
-      {hasChartPanels && <Panel title={line('Commit latency, p99', 'bold')}>{drawLatency}</Panel>}
-    </Box>
+    <Panel
+      title={line('Timeline', 'bold')}
+      titleRight={line(shown < total ? `${shown} of ${total} nodes` : '', 'dim')}
+      axis={renderTimeTicks(grid, lanesWidth - FRAME_WIDTH)}
+      height={lanesHeight}
+    >
+      {(size) => renderLanes(view, grid, size)}
+    </Panel>
+  );
+}
+
+function Events({ overview, state }: ViewProps): ReactNode {
+  const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
+  return (
+    <Panel title={line('Events', 'bold')}>{({ rows }) => renderClusterEvents(events.slice(0, rows), overview)}</Panel>
   );
 }

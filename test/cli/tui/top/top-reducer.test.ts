@@ -152,7 +152,7 @@ describe('a page', () => {
   it('of all problems has every command', () => {
     const problems = [...JOINT.problems, ...MAJORITY_LOST.problems];
     const screen = new Screen({ ...MAJORITY_LOST, problems });
-    expect(screen.text).toContain('1 more problem: press !');
+    expect(screen.text).toContain('press ! for 1 more problem');
     expect(screen.text).not.toContain('resume');
     screen.press('!');
     expect(screen.text).toMatch(/^│ +raft cluster resume node3 /m);
@@ -174,18 +174,18 @@ describe('from a row to its cause', () => {
   it('Enter on a node that is down says since when and why', () => {
     const screen = new Screen(LEADER_DIED);
     screen.press('<enter>');
-    expect(screen.text).toContain('Last sign of life at 14:03:00, 12 s ago.');
+    expect(screen.text).toContain('Last seen at 14:03:00, 12 s ago.');
     expect(screen.text).not.toMatch(/ - /);
     screen.tell({ type: 'output', output: { nodeName: 'node1', lines } });
     expect(screen.text).toContain('It was stopped: SIGTERM.');
     screen.tell({ type: 'output', output: { nodeName: 'node1', lines: lines.slice(0, 1) } });
-    expect(screen.text).toContain('It ended without a word');
+    expect(screen.text).toContain('It exited without logging a reason');
   });
 
   it('l shows the end of the output, / filters it, and Esc goes back', () => {
     const screen = new Screen(HEALTHY);
     screen.press('jl');
-    expect(screen.text).toContain('Reading...');
+    expect(screen.text).toContain('Loading...');
     const long = Array.from({ length: 50 }, (_, i) => `line ${i}`);
     screen.tell({ type: 'output', output: { nodeName: 'node2', lines: long } });
     expect(screen.text).toContain('line 49');
@@ -201,7 +201,7 @@ describe('from a row to its cause', () => {
     expect(screen.selected).toBe('node3');
     expect(screen.text.split('╭ Events')[1]).not.toContain('became leader');
     screen.press('<enter>');
-    expect(screen.lastLine).toBe('Only "node3": Esc shows all');
+    expect(screen.lastLine).toBe('Filter "node3": Esc clears it');
     screen.press('i');
     expect(screen.state.exitReason).toBe('inspect');
   });
@@ -209,23 +209,23 @@ describe('from a row to its cause', () => {
   it('is on the machine of the node if the cluster is not local', () => {
     const screen = new Screen(HEALTHY, { canChangeCluster: false });
     screen.press('l');
-    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u raft -n 100');
+    expect(screen.lastLine).toBe('Run on the host of node1: journalctl -u raft -n 100');
     screen.press('i');
-    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/raft');
+    expect(screen.lastLine).toBe('Run on the host of node1: raft log inspect /var/lib/raft');
   });
 
   it('has other names for a member of etcd', () => {
     const system = { title: 'etcd 3.5.30', answers: [] };
     const screen = new Screen({ ...HEALTHY, system }, { canChangeCluster: false });
     screen.press('l');
-    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u etcd -n 100');
+    expect(screen.lastLine).toBe('Run on the host of node1: journalctl -u etcd -n 100');
     screen.press('i');
-    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/etcd');
+    expect(screen.lastLine).toBe('Run on the host of node1: raft log inspect /var/lib/etcd');
   });
 });
 
 it('counts the problems that a low screen hides', () => {
-  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('1 more problem: press !');
+  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('press ! for 1 more problem');
   expect(new Screen(HEALTHY, { columns: 40, rows: 12 }).lastLine).not.toContain('!');
 });
 
@@ -237,13 +237,14 @@ it('names the system that runs there, and says how many nodes a low screen has',
 
 it('zooms the lanes with + and -', () => {
   const screen = new Screen(HEALTHY);
-  expect(screen.text).toContain('last 56 s');
+  const listTicks = () => /^╰.*? now ╯/m.exec(screen.text)?.[0].match(/-\d+\w/g);
+  expect(listTicks()).toEqual(['-60s', '-30s']);
   screen.press('--');
-  expect(screen.text).toContain('last 280 s');
+  expect(listTicks()).toEqual(['-180s', '-120s', '-60s']);
   screen.press('+');
-  expect(screen.text).toContain('last 112 s');
+  expect(screen.state.zoom).toBe(1);
   screen.press('+++++-');
-  expect(screen.text).toContain('last 112 s');
+  expect(screen.state.zoom).toBe(1);
 });
 
 it('shows a result until the next key, or until it was there for some seconds', () => {
@@ -261,7 +262,7 @@ it('shows a result until the next key, or until it was there for some seconds', 
 it('freezes and goes on with p or Space', () => {
   const screen = new Screen(HEALTHY);
   screen.press('p');
-  expect(screen.lastLine).toBe('Frozen at 14:03:12: p goes on');
+  expect(screen.lastLine).toBe('Frozen at 14:03:12: p resumes');
   screen.press(' ');
   expect(screen.state.isPaused).toBe(false);
 });

@@ -57,15 +57,34 @@ it.each([
     expect(findCorners(overview)).toEqual(findCorners(HEALTHY));
 });
 
+it('fits every size, with few or many nodes', () => {
+  for (const count of [0, 1, 9])
+    for (const [columns, rows] of [
+      [40, 24],
+      [60, 20],
+      [80, 24],
+      [80, 50],
+      [120, 30],
+      [160, 50],
+    ] as const) {
+      const nodes = HEALTHY.nodes
+        .slice(0, 1)
+        .flatMap((node) => Array.from({ length: count }, (_, i) => ({ ...node, url: `http://${i}` })));
+      const lines = frameOf({ ...HEALTHY, nodes }, columns, rows);
+      expect(lines.slice(0, -1).map(measureText)).toEqual(Array(rows - 1).fill(columns));
+    }
+});
+
 it('fills the lanes of a cluster that is three seconds old', () => {
   const text = frameOf({ ...HEALTHY, leaderForMs: 3_000, events: [] }, 80, 24).join('\n');
-  expect(text).toMatch(/│ > node1 {2}█{56} leader/);
-  expect(text).toContain('last 3 s');
+  expect(text).toMatch(/│ > node1 ■{36} │/);
+  expect(text).toMatch(/ -2s ─+ -1s ─+ now ╯╰/);
 });
 
 it('does not mark an unknown value as a problem', () => {
   const nodes = JOINT.nodes.map((node) => ({ ...node, diskP99Ms: null }));
   expect(frameOf({ ...JOINT, nodes }, 80, 24).join('\n')).not.toContain('!-');
+  expect(formatTopText({ ...JOINT, nodes }, { columns: 100 })).not.toContain('!-');
 });
 
 it('escapes control characters from a node', () => {
