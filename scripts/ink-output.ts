@@ -1,7 +1,7 @@
 // Replaces Ink's `Output`, the grid of cells that a frame is drawn into, in the bundle. The original creates an object
 // and a list of styles for each cell. This one supports only what the views use: no clipping, and properly nested styles.
 
-import { measureText } from '../src/cli/tui/screen/text-width.ts';
+import { measureText, SINGLE_WIDTH_TEXT } from '../src/cli/tui/screen/text-width.ts';
 
 const CSI = '\u001b[';
 const STYLE_SEQUENCE = new RegExp(`(${CSI.replace('[', '\\[')}[\\d;]*m)`);
@@ -62,7 +62,7 @@ function writeLine({ characters, styles }: Row, from: number, line: string): voi
 
 /** `marks` are the combining marks that the text starts with. They belong to the previous cell. */
 function splitIntoCells(text: string): { readonly marks: string; readonly cells: readonly string[] } {
-  if (/^[ -~\u2500-\u259f]*$/.test(text)) return { marks: '', cells: text.split('') };
+  if (SINGLE_WIDTH_TEXT.test(text)) return { marks: '', cells: text.split('') };
   const characters = text.match(/\P{M}\p{M}*/gu) ?? [];
   const cells = characters.flatMap((each) => (measureText(each) === 2 ? [each, CONTINUATION] : [each]));
   return { marks: /^\p{M}*/u.exec(text)?.[0] ?? '', cells };

@@ -3,7 +3,7 @@
 import { eastAsianWidth } from 'get-east-asian-width';
 
 /** Matches text whose characters are all one column wide: the common case, and a fast path. */
-const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●○]*$/;
+export const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●○]*$/;
 
 const COMBINING_MARK = /^\p{M}$/u;
 
