@@ -95,14 +95,13 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
   if (evidence.isSearchAbandoned) {
     return {
       kind: 'checksum-mismatch',
-      detail:
-        'the search for the next valid frame took too long: too many bytes after this look like frames but are not',
+      detail: 'the search for the next valid entry took too long: the bytes that follow have too many false headers',
     };
   }
   if (evidence.hasLostSector && evidence.fitsInOneWrite && evidence.segmentPosition === 'last' && mayBeLog(evidence)) {
     const detail =
       evidence.sizeWithoutBitFlip === undefined
-        ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
+        ? `${frameLabel} is incomplete: a sector of the last write never reached the disk`
         : `${frameLabel} has one flipped bit, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };
   }
@@ -127,12 +126,12 @@ function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): Dam
   ) {
     return {
       kind: 'oversized',
-      detail: `${frameLabel} claims ${evidence.header.size} bytes of command${describeLostEntries(evidence)}`,
+      detail: `${frameLabel} has an invalid size of ${evidence.header.size} bytes${describeLostEntries(evidence)}`,
     };
   }
   return {
     kind: 'checksum-mismatch',
-    detail: `the checksum of ${frameLabel} does not match its bytes${describeLostEntries(evidence)}`,
+    detail: `${frameLabel} has a bad checksum${describeLostEntries(evidence)}`,
   };
 }
 
@@ -154,7 +153,7 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
   const writtenBytes = dataEnd - offset;
   if (writtenBytes < FRAME_HEADER_BYTES || header.availableBytes < FRAME_HEADER_BYTES) {
     if (isPlausiblePartialHeader(header, Math.min(header.availableBytes, writtenBytes), expected)) {
-      return { kind: 'torn-tail', detail: `${frameLabel} is cut short inside its header` };
+      return { kind: 'torn-tail', detail: `${frameLabel} is truncated inside its header` };
     }
     return createGarbageVerdict(evidence);
   }
@@ -163,22 +162,22 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
   const declaredEnd = getDeclaredFrameEnd(evidence);
   if (declaredEnd === undefined) {
     if (header.size > FRAME_COMMAND_BYTES_MAX) {
-      return { kind: 'oversized', detail: `${frameLabel} claims ${header.size} bytes of command, over the limit` };
+      return { kind: 'oversized', detail: `${frameLabel} has a size of ${header.size} bytes, over the limit` };
     }
-    return { kind: 'checksum-mismatch', detail: `${frameLabel} claims to have no command` };
+    return { kind: 'checksum-mismatch', detail: `${frameLabel} has a size of 0` };
   }
   if (declaredEnd > fileBytes) {
     return {
       kind: 'torn-tail',
-      detail: `${frameLabel} is cut short: ${declaredEnd - fileBytes} bytes of it are missing`,
+      detail: `${frameLabel} is truncated: ${declaredEnd - fileBytes} bytes are missing`,
     };
   }
   if (dataEnd <= declaredEnd) {
-    return { kind: 'torn-tail', detail: `${frameLabel} is the last, and its checksum does not match its bytes` };
+    return { kind: 'torn-tail', detail: `${frameLabel} has a bad checksum, and is the last entry` };
   }
   return {
     kind: 'checksum-mismatch',
-    detail: `the checksum of ${frameLabel} does not match, and no valid frame follows`,
+    detail: `${frameLabel} has a bad checksum, and no valid entry follows`,
   };
 }
 
@@ -186,7 +185,7 @@ function createGarbageVerdict(evidence: DamageEvidence): DamageVerdict {
   const garbageBytes = evidence.dataEnd - evidence.offset;
   return {
     kind: 'garbage-tail',
-    detail: `${garbageBytes} bytes after the last frame are neither zeros nor a part of the log`,
+    detail: `${garbageBytes} bytes of garbage follow the last entry`,
   };
 }
 
@@ -203,7 +202,7 @@ function mayBeLog(evidence: DamageEvidence): boolean {
 }
 
 function describeFrame(evidence: DamageEvidence): string {
-  return evidence.expected.index === undefined ? 'the frame here' : `the frame of index ${evidence.expected.index}`;
+  return evidence.expected.index === undefined ? 'this entry' : `entry ${evidence.expected.index}`;
 }
 
 export function describeOrderViolation(violation: OrderViolation): string {
@@ -218,7 +217,7 @@ export function describeOrderViolation(violation: OrderViolation): string {
     case 'index-repeat':
       return `index ${current.index} (term ${current.term}) follows ${previous.index}: it is repeated`;
     case 'term-regression':
-      return `index ${current.index} has term ${current.term}, lower than term ${previous.term} before it`;
+      return `index ${current.index} has term ${current.term}, but the previous entry has term ${previous.term}`;
     default:
       return assertNever(kind, 'disorder');
   }

@@ -90,11 +90,8 @@ export function encodeFrames(entries: readonly Entry[]): Uint8Array {
 
 /** Like `encodeFrame`, but the term and the index can be any uint64. */
 export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
-  assert(frame.term >= 1n && frame.term <= UINT64_MAX, `A frame's term is a uint64 of at least 1, not ${frame.term}`);
-  assert(
-    frame.index >= 1n && frame.index <= UINT64_MAX,
-    `A frame's index is a uint64 of at least 1, not ${frame.index}`,
-  );
+  assert(frame.term >= 1n && frame.term <= UINT64_MAX, `The term must be a positive uint64, not ${frame.term}`);
+  assert(frame.index >= 1n && frame.index <= UINT64_MAX, `The index must be a positive uint64, not ${frame.index}`);
   const bytes = new Uint8Array(getFrameBytes(frame));
   const view = new DataView(bytes.buffer);
   view.setBigUint64(FRAME_FIELD_OFFSETS.term, frame.term, true);
@@ -129,7 +126,7 @@ function checkFrame(bytes: Uint8Array, bufferOffset: number): number | Exclude<D
   if (availableBytes < FRAME_HEADER_BYTES)
     return { type: 'incomplete', missingBytes: FRAME_HEADER_BYTES - availableBytes };
   const size = getUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.size);
-  if (size === 0) return { type: 'damaged', detail: 'SIZE is 0: every entry has a command' };
+  if (size === 0) return { type: 'damaged', detail: 'SIZE is 0: an entry needs a command' };
   if (size > FRAME_COMMAND_BYTES_MAX) {
     return { type: 'damaged', detail: `SIZE is ${size}, over the limit of ${FRAME_COMMAND_BYTES_MAX} bytes` };
   }
@@ -184,7 +181,7 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
 
 /** Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the frame's end offset. */
 function finishFrame(bytes: Uint8Array, bufferOffset: number, command: Uint8Array): number {
-  assert(command.length >= 1, 'An entry has a command of at least one byte');
+  assert(command.length >= 1, 'An entry needs a command of at least one byte');
   assert(command.length <= FRAME_COMMAND_BYTES_MAX, 'The command of a frame is too long:', command.length);
   const end = bufferOffset + FRAME_HEADER_BYTES + command.length;
   setUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.size, command.length);

@@ -131,7 +131,7 @@ describe('node.json', () => {
 
   it.each<readonly [string, (json: Record<string, unknown>) => void, string]>([
     ['a key is missing', (json) => delete json.name, '"name" is missing'],
-    ['a key is not known', (json) => Object.assign(json, { extra: 1 }), '"extra" is not known'],
+    ['a key is not known', (json) => Object.assign(json, { extra: 1 }), '"extra" is an unknown key'],
     ['the version was changed by hand', (json) => Object.assign(json, { formatVersion: 4 }), 'version is 4'],
     ['the id is a number', (json) => Object.assign(json, { id: 5 }), '"id"'],
     ['the id is 0', (json) => Object.assign(json, { id: '0' }), '"id"'],

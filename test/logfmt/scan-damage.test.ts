@@ -47,21 +47,21 @@ describe('a stretch of damage', () => {
   it('says which entries stood in it, where it is more than one', () => {
     const one = {
       kind: 'checksum-mismatch',
-      detail: 'the checksum of the frame of index 3 does not match its bytes',
+      detail: 'entry 3 has a bad checksum',
     };
     expect(details(flip(hundreds(9), 250))).toEqual([one]);
     const more = { ...one, detail: `${one.detail}; entries 3 to 5 are damaged` };
     expect(details(zeros(hundreds(9), 250, 450))).toEqual([more]);
     const claimed = changed(hundreds(9), (copy) => copy.set([255, 255, 255, 255], 220));
     expect(details(zeros(claimed, 250, 450))).toEqual([
-      { kind: 'oversized', detail: expect.stringMatching(/of command; entries 3 to 5 are damaged$/) },
+      { kind: 'oversized', detail: expect.stringMatching(/size of \d+ bytes; entries 3 to 5 are damaged$/) },
     ]);
   });
 
   it('does not say so of entries for which it has no room', () => {
     const gap = concatBytes([flip(hundreds(3), 250), hundreds(90).subarray(8000)]);
     expect(details(gap)).toEqual([
-      { kind: 'checksum-mismatch', detail: 'the checksum of the frame of index 3 does not match its bytes' },
+      { kind: 'checksum-mismatch', detail: 'entry 3 has a bad checksum' },
       { kind: 'index-gap', detail: expect.any(String) },
     ]);
   });

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import type { MemberHistory } from '../entry/members.ts';
 import { type InspectRow, toInspectRow } from '../entry/output-rows.ts';
 import { type LogLocation, listSegments } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
@@ -49,7 +50,7 @@ function toActionReport(action: RepairAction): ActionReport {
 }
 
 /** Yields the entries and damaged regions that a repair would lose, in order. */
-export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
+export async function* readLostRows(plan: RepairPlan, members?: MemberHistory): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
   // Only the last action can lose entries: it truncates the log, or refills the log's end and may not restore it all.
   const lastAction = plan.abstainThrough === undefined ? undefined : actions.at(-1);
@@ -60,12 +61,13 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
   if (first === undefined) return;
   const location: LogLocation = { ...survey.location, segments: [first, ...rest], omitsEarlierSegments: true };
   for await (const segmentItem of readLog(location)) {
+    members?.observeItem(segmentItem);
     const { item } = segmentItem;
     const offset = item.type === 'entry' ? item.frame.offset : item.problem.offset;
     if (segmentItem.segment.path === lastAction.segment.path && offset < lastAction.offset) continue;
     // A `zero-tail` is preallocated space, so removing it loses nothing.
     const isNotLost = item.type === 'entry' ? item.frame.index <= lastRefilledIndex : item.problem.kind === 'zero-tail';
-    if (!isNotLost) yield toInspectRow(segmentItem);
+    if (!isNotLost) yield toInspectRow(segmentItem, { members });
   }
 }
 

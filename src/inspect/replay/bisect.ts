@@ -4,7 +4,7 @@ import { isObjectOrArray } from '../../lib/json.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
-import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
+import { type InspectRow, maskItemSecrets, type OutputRowOptions, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import type { LogLocation } from '../source/locate.ts';
@@ -39,7 +39,7 @@ interface ConditionVariables extends Pick<EntryVariables, 'index' | 'term' | 'ki
   readonly state: ReadonlyMap<string, string>;
 }
 
-export interface BisectOptions extends ReplayReadOptions {
+export interface BisectOptions extends ReplayReadOptions, Pick<OutputRowOptions, 'members'> {
   /** Masks secrets in the result. Default: no masking. The condition always sees the real values. */
   readonly secrets?: SecretMasker | undefined;
 }
@@ -81,7 +81,7 @@ export function compileBisectCondition(text: string): Promise<Expression<Conditi
 export async function bisectLog(
   source: ReplaySource,
   condition: Pick<Expression<ConditionVariables>, 'evaluate' | 'stringLiterals'>,
-  { secrets, ...options }: BisectOptions = {},
+  { secrets, members, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({
     ...options,
@@ -120,7 +120,7 @@ export async function bisectLog(
       lastIndex = frame.index || lastIndex;
       const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
       if (isTrue && !wasTrue) {
-        const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
+        const row = toInspectRow(secrets ? maskItemSecrets(segmentItem, secrets) : segmentItem, { members });
         const changes = toBisectChanges(entry, secrets);
         return {
           type: 'found',
@@ -158,7 +158,7 @@ function createConditionState(startValues: Iterable<readonly [string, string]> |
 export async function bisectMachineLog(
   location: LogLocation,
   conditionText: string,
-  { machine, ...options }: ReplayReadOptions & { readonly machine: MachineType },
+  { machine, members, ...options }: Omit<BisectOptions, 'secrets'> & { readonly machine: MachineType },
 ): Promise<BisectResult> {
   const replay = await startReplay(location, { machine });
   if (replay.definedState === undefined)
@@ -172,7 +172,8 @@ export async function bisectMachineLog(
   let wasTrue = heldBefore;
   for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
     const isTrue = evaluate(new EntryVariables(frame));
-    if (isTrue && !wasTrue) return { type: 'found', row: toInspectRow(segmentItem), changes: [], keys: null, gaps };
+    if (isTrue && !wasTrue)
+      return { type: 'found', row: toInspectRow(segmentItem, { members }), changes: [], keys: null, gaps };
     wasTrue = isTrue;
     lastIndex = frame.index;
   }

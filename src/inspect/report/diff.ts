@@ -6,7 +6,6 @@ import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatPayloadPreview, type OutputRowOptions } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
-import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { Survivor } from '../systems/hashicorp/startup/peers-recovery.ts';
@@ -100,15 +99,17 @@ export interface DiffSummary {
   readonly split: readonly string[];
 }
 
+type PreviewOptions = Pick<OutputRowOptions, 'secrets' | 'members'>;
+
 /** Compares a cluster's logs. Yields an entry for each index from the first difference on, and returns a summary. */
 export async function* diffLogs(
   logs: readonly ServerLog[],
-  { secrets }: Pick<OutputRowOptions, 'secrets'> = {},
+  options: PreviewOptions = {},
 ): AsyncGenerator<DiffEntry, DiffSummary> {
   const cursors: LogCursor[] = [];
   try {
     for (const log of logs) cursors.push(await LogCursor.open(log));
-    const comparison = new LogComparison(cursors, secrets);
+    const comparison = new LogComparison(cursors, options);
     for (let index = findLowestIndex(cursors); index !== undefined; index = findLowestIndex(cursors)) {
       const entry = comparison.compareAt(index);
       if (entry !== undefined) yield entry;
@@ -144,7 +145,7 @@ interface EntryRange {
 
 class LogComparison {
   readonly #cursors: readonly LogCursor[];
-  readonly #secrets: SecretMasker | undefined;
+  readonly #options: PreviewOptions;
   readonly #ranges: EntryRange[] = [];
   /** Ranges that the next index may extend. */
   #openRanges: readonly EntryRange[] = [];
@@ -154,14 +155,15 @@ class LogComparison {
   #notComparedCount = 0;
   #conflictCount = 0;
 
-  constructor(cursors: readonly LogCursor[], secrets: SecretMasker | undefined) {
+  constructor(cursors: readonly LogCursor[], options: PreviewOptions) {
     this.#cursors = cursors;
-    this.#secrets = secrets;
+    this.#options = options;
   }
 
   /** Compares the logs at an index that at least one of them has. Returns undefined until the first difference. */
   compareAt(index: bigint): DiffEntry | undefined {
     const versions = collectVersions(index, this.#cursors);
+    for (const { frame } of versions) this.#options.members?.learnName(frame.foreign?.payload);
     const cursorsWithoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
     const ended = cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => hasReachedCleanEnd);
     const unreadable = listLogNames(cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => !hasReachedCleanEnd));
@@ -177,7 +179,7 @@ class LogComparison {
     return {
       type: 'entry',
       index: String(index),
-      versions: versions.map((version) => toDiffVersion(version, this.#secrets)),
+      versions: versions.map((version) => toDiffVersion(version, this.#options)),
       ended: listLogNames(ended),
       unreadable,
       isConflict,
@@ -258,14 +260,14 @@ function getHighestCommitIndex(cursors: readonly LogCursor[]): bigint {
   return cursors.reduce((highest, { committedThrough }) => maxBigInt(highest, committedThrough), 0n);
 }
 
-function toDiffVersion({ frame, cursors }: EntryVersion, secrets: SecretMasker | undefined): DiffVersion {
+function toDiffVersion({ frame, cursors }: EntryVersion, { secrets, members }: PreviewOptions): DiffVersion {
   const [segment] = requirePresent(cursors[0], 'a log with this version').log.location.segments;
   const payload = decodeEntryPayload(secrets?.maskEntry(frame, segment) ?? frame);
   return {
     term: String(frame.term),
     kind: getPayloadKind(payload),
     size: frame.command.length,
-    preview: formatPayloadPreview(payload),
+    preview: members?.describe(frame.index, payload) ?? formatPayloadPreview(payload),
     logs: listLogNames(cursors),
   };
 }

@@ -133,7 +133,7 @@ export async function computeLogStats(
   return collector.buildStats(location);
 }
 
-type CollectorOptions = PrefixOptions & Pick<OutputRowOptions, 'secrets'>;
+type CollectorOptions = PrefixOptions & Pick<OutputRowOptions, 'secrets' | 'members' | 'previewMax'>;
 
 interface TermTally {
   readonly term: bigint;
@@ -278,7 +278,7 @@ class StatsCollector {
     const smallestListed = this.#largestEntries[STATS_LARGEST_MAX - 1];
     if (smallestListed !== undefined && getCommandSize(entry) <= smallestListed.size) return;
     const maskedEntry = this.#options.secrets?.maskEntry(entry, segment) ?? entry;
-    this.#largestEntries = [...this.#largestEntries, toLargeEntry(maskedEntry)]
+    this.#largestEntries = [...this.#largestEntries, toLargeEntry(maskedEntry, this.#options)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
@@ -298,7 +298,7 @@ function toKeyStats(
   return { ...id, entries, bytes, ...valueSizes };
 }
 
-function toLargeEntry(entry: LogEntry): LargeEntry {
+function toLargeEntry(entry: LogEntry, { members, previewMax }: CollectorOptions): LargeEntry {
   const { index, term } = entry;
   const payload = decodeEntryPayload(entry);
   return {
@@ -306,6 +306,6 @@ function toLargeEntry(entry: LogEntry): LargeEntry {
     term: String(term),
     kind: getPayloadKind(payload),
     size: getCommandSize(entry),
-    preview: formatPayloadPreview(payload),
+    preview: members?.describe(index, payload, previewMax) ?? formatPayloadPreview(payload),
   };
 }

@@ -69,6 +69,8 @@ export interface ForeignPayload {
   readonly nomad?: NomadDetails | undefined;
   /** The member that the entry adds, removes or describes, if any. */
   readonly member?: ForeignMember | undefined;
+  /** All servers, in a configuration entry of Consul, Nomad or Vault. */
+  readonly servers?: readonly { readonly id: string; readonly address: string; readonly role: string }[] | undefined;
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number | undefined;
   /** Set if a command is split across entries: the reassembled command in its last entry, and null in the others. */

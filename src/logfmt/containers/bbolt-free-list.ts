@@ -20,18 +20,18 @@ export function* findFreeListProblem(meta: BoltMeta, usedPageIds: ReadonlySet<nu
   const header = yield { position, length: PAGE_HEADER_BYTES + PAGE_ID_BYTES };
   const hasOwnId = header.length === PAGE_HEADER_BYTES + PAGE_ID_BYTES && getUint64(header, 0) === meta.freeListPageId;
   if (!hasOwnId || (getUint32(header, 8) & 0xffff) !== FREE_LIST_FLAG)
-    return 'its list of free pages is damaged: "invalid freelist page"';
+    return 'its freelist is damaged: "invalid freelist page"';
   const headerCount = getUint32(header, 8) >>> 16;
   const count = headerCount === COUNT_OVERFLOW ? getUint64(header, PAGE_HEADER_BYTES) : headerCount;
-  if (count > meta.pageCount) return 'its list of free pages is longer than the file';
+  if (count > meta.pageCount) return 'its freelist is longer than the file';
   const idsOffset = PAGE_HEADER_BYTES + (headerCount === COUNT_OVERFLOW ? PAGE_ID_BYTES : 0);
   const ids = yield { position: position + idsOffset, length: count * PAGE_ID_BYTES };
   const freeIds = new Set<number>();
   for (let offset = 0; offset + PAGE_ID_BYTES <= ids.length; offset += PAGE_ID_BYTES) {
     const id = getUint64(ids, offset);
-    if (id < 2 || id >= meta.pageCount) return `its list of free pages has page ${id}, which is out of bounds`;
-    if (freeIds.has(id)) return `its list of free pages has page ${id} twice: "already freed"`;
-    if (usedPageIds.has(id)) return `its list of free pages has page ${id}, which is in use: "reachable freed"`;
+    if (id < 2 || id >= meta.pageCount) return `its freelist has page ${id}, which is out of bounds`;
+    if (freeIds.has(id)) return `its freelist has page ${id} twice: "already freed"`;
+    if (usedPageIds.has(id)) return `its freelist has page ${id}, which is in use: "reachable freed"`;
     freeIds.add(id);
   }
   return undefined;

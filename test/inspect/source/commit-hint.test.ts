@@ -53,7 +53,7 @@ describe('a log in a data directory whose commit hint is known', () => {
               length: 50,
               index: '5',
               fatal: true,
-              detail: expect.stringMatching(/cut short.*; entries up to 5 are committed/),
+              detail: expect.stringMatching(/truncated.*; entries up to 5 are committed/),
             },
           ],
         },

@@ -24,9 +24,11 @@ export function decodeHashicorpPayload(entry: Pick<HashicorpEntry, 'type' | 'dat
     const { description, changes, client, nomad } = summarizeCommand(data);
     return { kind: 'foreign', shownKind, timeMs, description, changes, client, nomad };
   }
-  const description =
-    type === CONFIGURATION_LOG_TYPE ? describeConfiguration(data) : type === BARRIER_LOG_TYPE ? 'barrier' : '';
-  return { kind: 'foreign', shownKind, timeMs, description, changes: [] };
+  if (type !== CONFIGURATION_LOG_TYPE)
+    return { kind: 'foreign', shownKind, timeMs, description: type === BARRIER_LOG_TYPE ? 'barrier' : '', changes: [] };
+  const servers = decodeConfiguredServers(data);
+  const list = servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ');
+  return { kind: 'foreign', shownKind, timeMs, description: list ?? formatByteCount(data), changes: [], servers };
 }
 
 export function summarizeCommand(data: Uint8Array): CommandSummary {
@@ -42,11 +44,6 @@ export interface ConfiguredServer {
   readonly id: string;
   readonly address: string;
   readonly role: string;
-}
-
-function describeConfiguration(data: Uint8Array): string {
-  const servers = decodeConfiguredServers(data);
-  return servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? formatByteCount(data);
 }
 
 /** Decodes the servers in a configuration entry. Returns undefined if the entry has an older format. */
