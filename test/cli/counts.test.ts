@@ -45,7 +45,7 @@ describe('a log of one entry', () => {
     await using dir = await TempDir.make();
     const location = await locateLog(await dir.write('damaged.log', concatBytes([ONE, encodeUtf8('x')])));
     const rows = (await collect(inspectLog(location))).map((row) => formatInspectRow(row)).join('\n');
-    expect(rows).toContain('(1 byte; a node ');
+    expect(rows).toContain('(1 byte, not fatal)');
     const [report] = await collect(verifyLog(location));
     expect(report === undefined ? '' : renderVerifyReport(report)).toContain(' at offset 31, 1 byte: ');
   });

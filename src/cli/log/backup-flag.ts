@@ -20,7 +20,7 @@ export const backupFlag = {
 /** Adds the files of `--backup` to a log of etcd. Errors: `usage`, `no-such-file`. */
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
-  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('--backup is only for etcd.');
+  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('--backup works only with etcd.');
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);

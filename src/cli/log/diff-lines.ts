@@ -14,9 +14,7 @@ const SPLIT_EXPLANATION =
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
-    ...versions.map(
-      ({ term, kind, preview, logs }) => `  term ${term}  ${logs.join(', ')}: ${`${kind} ${preview}`.trimEnd()}`,
-    ),
+    ...versions.map(({ term, kind, preview, logs }) => `  term ${term}  ${logs.join(', ')}: ${preview || kind}`),
     ...(ended.length === 0 ? [] : [`  not in  ${ended.join(', ')}`]),
     ...(unreadable.length === 0 ? [] : [`  not readable in  ${unreadable.join(', ')}`]),
   ].join('\n');

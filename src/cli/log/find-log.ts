@@ -90,9 +90,9 @@ export async function findNativeLog(
   const log = await findLog(name, clusterDir, note);
   const { system } = createLogSource(log.location);
   if (system === 'raft') return log;
-  throw new RaftError('unsupported', `${name} is a log of ${system}. This command cannot use it.`, {
+  throw new RaftError('unsupported', `${name} is a log of ${system}, which this command does not support.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(name)}   # says what to do about damage`,
+      `raft log verify ${quoteShellArg(name)}   # shows what to do about damage`,
       `raft log inspect ${quoteShellArg(name)}`,
       `raft log blame KEY ${quoteShellArg(name)}`,
     ],
@@ -112,7 +112,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     const [firstNodeName] = nodeNames;
     if (firstNodeName === undefined) throw error;
     const example = `Use one of its nodes, for example: raft log inspect ${firstNodeName}${formatDirFlagIfNeeded(resolve(path))}`;
-    throw new RaftError(code, isCluster ? `${path} is the directory of a cluster, not a log.` : message, {
+    throw new RaftError(code, isCluster ? `${path} is a cluster directory, not a log.` : message, {
       suggestions: [isCluster ? example : `Use a log file, a data directory, or a node: ${nodeNames.join(', ')}.`],
       cause: error,
     });

@@ -58,6 +58,6 @@ export abstract class LogCommand extends BaseCommand {
 
   protected warnIfSecretsShown({ secrets = false }: SecretsFlags, { hasShownSecret }: SecretMasker): void {
     if (hasShownSecret && !secrets)
-      this.note('Some entries have passwords, tokens or keys. To mask them in the output, add --mask.');
+      this.note('Some entries contain passwords, tokens or keys. To mask them in the output, add --mask.');
   }
 }

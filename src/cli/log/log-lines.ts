@@ -42,11 +42,12 @@ export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'
     const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, command };
     return formatCells((column) => cells[column], indexName);
   }
-  const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
+  const text = `${row.problem}: ${row.detail}`;
   // Zeros that a server preallocated are not damage, so they get no `!!`.
-  const warningPrefix = isPreallocated({ kind: row.problem, fatal: row.fatal }) ? '' : '!! ';
-  return `${String(row.offset).padStart(COLUMN_WIDTHS.offset)}  ${warningPrefix}${description}`;
+  const description = isPreallocated({ kind: row.problem, fatal: row.fatal })
+    ? text
+    : `!! ${text} (${pluralize(row.length, 'byte')}, ${row.fatal ? 'fatal' : 'not fatal'})`;
+  return `${String(row.offset).padStart(COLUMN_WIDTHS.offset)}  ${description}`;
 }
 
 export function renderVerifyReport(report: VerifyReport): string {

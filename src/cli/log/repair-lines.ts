@@ -5,8 +5,8 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 
 const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
   whole: 'nothing to repair: the log is not damaged.',
-  repairable: 'it can be repaired:',
-  refused: 'it cannot be repaired this way.',
+  repairable: 'the log can be repaired:',
+  refused: 'no safe repair was found.',
 };
 
 /** `isInDataDirectory` is false for a standalone log file. */
@@ -27,7 +27,7 @@ export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean)
 function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
   if (isInDataDirectory)
     return [
-      `  then the node starts no elections, and votes as if nothing was cut, until a leader has sent it all entries up to ${throughIndex}`,
+      `  until a leader has sent it all entries up to ${throughIndex}, the node will start no elections, and will vote as if it still had them`,
     ];
   return [
     '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',

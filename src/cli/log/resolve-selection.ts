@@ -44,7 +44,7 @@ function describeEstimatedTimeRange({ from, to, earlierHintAtMs, laterHintAtMs }
     ...(earlierHintAtMs === undefined ? [] : [`after ${formatZonedTime(earlierHintAtMs)}`]),
     ...(laterHintAtMs === undefined ? [] : [`before ${formatZonedTime(laterHintAtMs + 999)}`]),
   ];
-  const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
+  const range = to === undefined ? `entries from index ${from} on` : `entries ${from} to ${to}`;
   const timeClause = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
-  return `Entries in this log have no timestamps. Judging by the times inside some of them, ${range} ${timeClause}.`;
+  return `This log has no timestamps. Judging by times found in its values, ${range} ${timeClause}.`;
 }

@@ -13,7 +13,7 @@ const DOUBT_TEXTS = {
   unreadable: ['is left out because its value is damaged', 'are left out because their values are damaged'],
   deleted: ['may have been deleted', 'may have been deleted'],
   outdated: ['may be outdated', 'may be outdated'],
-  unconfirmed: ['has a value that is not confirmed', 'have values that are not confirmed'],
+  unconfirmed: ['has an unconfirmed value', 'have unconfirmed values'],
 } as const;
 
 type DoubtName = keyof typeof DOUBT_TEXTS;
@@ -71,7 +71,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   );
   const dropAdvice = mayBeDeleted.some(({ kept }) => kept)
     ? [
-        'The backup has the keys that may have been deleted. To leave them out:',
+        'The backup includes the keys that may have been deleted. To leave them out:',
         `  raft log salvage ${names.inputs} --doubtful drop --output ${quoteShellArg(names.output.replace(/(\.db)?$/, '-strict$1'))}`,
       ]
     : ['The keys that may have been deleted are left out.'];
@@ -121,12 +121,12 @@ function listWarnings(report: SalvageReport): readonly string[] {
       (name) => `The SHA-256 of ${name} is wrong, so any value that only this file has may be damaged.`,
     ),
     uncheckedCount > 0 &&
-      `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so damage inside may go unnoticed.`,
+      `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so corruption may go undetected.`,
     lostRanges.length > 0 &&
       `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys with unknown names may be missing.`,
     ...report.detachedLogs.map(
       (path) =>
-        `The log in ${path} does not continue any database or backup given. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
+        `The log in ${path} does not follow on from any of the given databases or backups. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
     `Writes after revision ${groupDigits(revision)} may be missing: the most recent writes can be lost without a trace.`,
     uncommittedCount > 0 &&
@@ -137,7 +137,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
     authenticationRevision !== undefined &&
       `Changes to users and roles after revision ${groupDigits(authenticationRevision)} may be missing.${isOpen}`,
     usersWithoutPassword.length > 0 &&
-      `These users have lost their passwords: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
+      `The passwords of these users are lost: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
     replacedLeaseCount > 0 &&
       `The TTL of ${countNoun(replacedLeaseCount, 'lease')} is lost, and is now ${REPLACED_LEASE_TTL_SECONDS} s.`,
   ].filter((line) => line !== false);

@@ -37,7 +37,7 @@ export const selectionFlags = {
   until: createTimeFlag('Only entries until this time.', { isEnd: true }),
   term: uint64Flag({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
-    description: 'Only entries of this kind; several may be given.',
+    description: 'Only entries of this kind. Repeat it for several kinds.',
     options: ENTRY_KINDS,
     multiple: true,
     // Otherwise the name of the log would be read as a kind.

@@ -43,15 +43,12 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
       : `\n${pluralize(problems, 'damaged range')}: ${prefixWithNpxIfNeeded(`raft log verify ${quoteShellArg(log)}`)}`;
   return [
     `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
-    renderChart(
-      'by kind',
-      stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
-    ),
+    renderChart('by kind', listKindBars(stats)),
     renderChart('by message type', stats.messageTypes.map(toGroupBar)),
     renderChart('by job', stats.jobs.map(toGroupBar)),
     renderChart('by operation', stats.operations.map(toGroupBar)),
     renderChart(
-      `by key prefix${areClientCountsExact ? '' : ' (clients have written at least this many entries)'}`,
+      `by key prefix${areClientCountsExact ? '' : ' (counts per client are lower bounds)'}`,
       stats.prefixes.map(toPrefixBar),
     ),
     // If no client has a name, this chart would only repeat the total.
@@ -63,7 +60,7 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
       stats.terms.map((term) => ({ label: term.term, ...term, note: `index ${term.firstIndex} to ${term.lastIndex}` })),
     ),
     renderChart(
-      'by size of command, in bytes',
+      'by command size, in bytes',
       stats.sizes.map((size) => ({ label: `${size.from} to ${size.to}`, ...size })),
     ),
     renderLargestCommands(stats, terminalWidth),
@@ -77,6 +74,17 @@ export function renderBackupStats(file: string, index: bigint, groups: readonly 
   const size = formatBytes(sum(groups.map(({ bytes }) => bytes)), 'binary');
   const heading = `${file}: the state after index ${index}, ${size} uncompressed`;
   return `${heading}\n\n${renderChart('by type or key prefix', groups.map(toGroupBar), groups.length)}`.trimEnd();
+}
+
+function listKindBars({ kinds }: LogStats): readonly Bar[] {
+  const bars = new Map<string, Bar>();
+  for (const { kind, entries, bytes } of kinds) {
+    // A session only protects a command against retries, so both count as commands.
+    const label = kind === 'session' ? 'command' : kind;
+    const other = bars.get(label) ?? { entries: 0, bytes: 0 };
+    bars.set(label, { label, entries: entries + other.entries, bytes: bytes + other.bytes });
+  }
+  return [...bars.values()].sort((a, b) => b.bytes - a.bytes);
 }
 
 /** Returns the bar of a group. A null `name` stands for all groups that are not listed separately. */
@@ -104,9 +112,7 @@ function renderKeyStats(
 ): string {
   if (keys.length === 0) return '';
   const undercountNote =
-    keyBytesMissedMax === 0
-      ? ''
-      : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
+    keyBytesMissedMax === 0 ? '' : ` (sizes may be up to ${formatBytes(keyBytesMissedMax, 'binary')} too low)`;
   const shown = keys
     .slice(0, SHOWN_KEYS_MAX)
     .map((key) => ({ ...key, label: escapeControlCharacters(qualifyKey(key)) }));
@@ -131,7 +137,7 @@ export function renderSpaceReport({ file, isExact, parts, contents }: DiskUsageR
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
     `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
-  const heading = `space of ${file}${isExact ? '' : ', estimated: it is being written to, or damaged'}`;
+  const heading = `disk usage of ${file}${isExact ? '' : ' (estimated: the file is in use or damaged)'}`;
   return [heading, ...lines, ...(contents === undefined ? [] : renderKeyUsage(contents))].join('\n');
 }
 
@@ -150,7 +156,7 @@ function renderKeyUsage({ prefixes, namespaces, keys, programs, keyBytesMissedMa
     const more = groups.length > rows.length ? ['  add --json to see more'] : [];
     return ['', formatRow(['current', 'old', 'revisions', 'share'], title), ...rows, ...more];
   };
-  const missed = ` (up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
+  const missed = ` (sizes may be up to ${formatBytes(keyBytesMissedMax, 'binary')} too low)`;
   return [
     ...renderTable('resource or key prefix', prefixes),
     ...renderTable('namespace', namespaces),
@@ -184,11 +190,11 @@ function renderLargestCommands({ largest }: LogStats, terminalWidth: number | un
   if (largest.length === 0) return '';
   const lines = largest.map(({ index, term, kind, size, preview }) => {
     const bytes = `${String(size).padStart(8)} ${pluralizeNoun(size, 'byte').padEnd('bytes'.length)}`;
-    const prefix = `  ${bytes}  index ${index}, term ${term}, ${kind}  `;
+    const prefix = `  ${bytes}  index ${index}, term ${term}  `;
     // Some terminals report a width of 0.
     const hasWidth = terminalWidth !== undefined && terminalWidth > 0;
     const previewWidth = hasWidth ? Math.max(1, terminalWidth - prefix.length) : PREVIEW_CHARACTERS_MAX;
-    return `${prefix}${formatTextPreview(preview, previewWidth)}`.trimEnd();
+    return `${prefix}${formatTextPreview(preview || kind, previewWidth)}`.trimEnd();
   });
   return ['largest commands', ...lines].join('\n');
 }

@@ -9,6 +9,7 @@ import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import {
@@ -45,7 +46,7 @@ it true. The command is read-only and works while a node is writing.`;
   static override args = logArgument;
 
   static override flags = {
-    when: Flags.string({ description: 'The condition.', helpValue: 'CONDITION', required: true }),
+    when: Flags.string({ description: 'The condition, in CEL.', helpValue: 'CONDITION', required: true }),
     ...replayMachineFlag,
     ...backupFlag,
     ...secretsFlags,
@@ -60,8 +61,9 @@ it true. The command is read-only and works while a node is writing.`;
     const { location, writerStatus } = await this.requirePast(log, flags);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location);
     const result = await withThroughputBar('Replaying', async ({ update }) => {
-      const options = { writerStatus, progress: await createLogProgress(location, update) };
+      const options = { writerStatus, members, progress: await createLogProgress(location, update) };
       if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
       const condition = await compileBisectCondition(flags.when);
       const bisect = (await isLargeEtcd(location)) ? bisectLargeLog : bisectLog;
@@ -99,8 +101,8 @@ function createNoMatchError(
   if (wasTrueInitially && !wasAlwaysTrue)
     return new RaftError(
       'answered-no',
-      `No entry up to ${indexName} ${lastIndex} made the condition true. It was true when the state became known.`,
+      `No entry up to ${indexName} ${lastIndex} made the condition true. It was already true in the earliest known state.`,
     );
-  const verdict = wasAlwaysTrue ? 'true from the beginning' : 'never true';
+  const verdict = wasAlwaysTrue ? 'always true' : 'never true';
   return new RaftError('answered-no', `The condition is ${verdict}, up to ${indexName} ${lastIndex}.`);
 }

@@ -27,7 +27,7 @@ export class LogBlame extends LogCommand {
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing are left out: a failed
-cas, or a repeated command of a session. In logs of etcd, Consul and Vault, they are listed with the reason. The exit
+cas, or a client's retry. In logs of etcd, Consul and Vault, they are listed with the reason. The exit
 code is 3 if the key never changed. The command is read-only and works while a node is writing.`;
 
   static override examples = [
@@ -73,7 +73,7 @@ code is 3 if the key never changed. The command is read-only and works while a n
       else if (keyHistory.startIndex > 0n)
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)
-        this.note(`Entries are missing before index ${keyHistory.indexAfterLastGap}. What they changed is not known.`);
+        this.note(`Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown.`);
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of keyHistory.changes) {
         bar.clear();
@@ -116,7 +116,7 @@ code is 3 if the key never changed. The command is read-only and works while a n
     for (const path of paths) {
       const skippedCount = await readAuditLog(path, audit);
       if (skippedCount > 0)
-        this.note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: cut off, or not an audit event.`);
+        this.note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: truncated, or not an audit event.`);
     }
     return audit;
   }

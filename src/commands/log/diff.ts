@@ -11,6 +11,8 @@ import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli
 import { findLocalCluster } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { loadMemberNames } from '../../cli/log/member-names.ts';
+import { MemberHistory } from '../../inspect/entry/members.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/report/diff.ts';
 import { diffKeys } from '../../inspect/report/key-diff.ts';
@@ -77,7 +79,8 @@ is 3 if any does. Members of one cluster are compared at the newest revision tha
       const example = nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`;
       throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, [example]);
     }
-    if (new Set(names).size < names.length) throw createUsageError('One log is named twice.', ['Name each log once.']);
+    if (new Set(names).size < names.length)
+      throw createUsageError('The same log was given twice.', ['Name each log once.']);
     const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
@@ -125,14 +128,14 @@ is 3 if any does. Members of one cluster are compared at the newest revision tha
     if (best === undefined)
       return damagedServers.length === 0
         ? []
-        : ['', 'None of them would start on these files. What is missing or wrong:', ...verifyCommands];
+        : ['', 'None of these servers can start from its files. To see why:', ...verifyCommands];
     const { log, command, notes, isRestore } = best;
     const action = isRestore ? `restore the state of ${log}, the newest that is intact` : `continue with ${log}`;
     const heading =
       newerServers.length === 0
         ? [`If most members are lost, ${action}:`]
         : [
-            `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. They are in the damaged ${newerServers.join(', ')}.`,
+            `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
             `Only if most members are lost, and you accept losing these entries, ${action}:`,
           ];
     return [
@@ -142,18 +145,20 @@ is 3 if any does. Members of one cluster are compared at the newest revision tha
       ...notes,
       ...(damagedServers.length === 0
         ? []
-        : [`Something is wrong with ${damagedServers.join(', ')}. What it is:`, ...verifyCommands]),
+        : [`To see what is wrong with ${damagedServers.join(', ')}:`, ...verifyCommands]),
     ];
   }
 
   /** Compares the logs. If `masker` is given, also prints the entries that differ, with their secrets masked. */
   async #compare(logs: readonly ServerLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
+    const members = masker === undefined || this.jsonEnabled() ? undefined : new MemberHistory();
+    if (members !== undefined) for (const location of locations) await loadMemberNames(location, members);
     return await withThroughputBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);
       const differences = diffLogs(
         logs.map((log, position) => ({ ...log, progress: progress[position] })),
-        { secrets: masker },
+        { secrets: masker, members },
       );
       for (;;) {
         const { done, value } = await differences.next();

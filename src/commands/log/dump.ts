@@ -9,13 +9,13 @@ import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 
 export class LogDump extends LogCommand {
-  static override summary = 'Print the entries and the damage of a log as JSON, one object per line.';
+  static override summary = "Print a log's entries and damage as JSON, one object per line.";
 
   static override description =
     prose`An entry is {"offset","index","term","size","kind","checksum","command","text"}, with the command in base64
 and text null if it is not UTF-8. No-ops and commands in a session also have the "time" of the leader's clock. Damage is
 {"offset","length","problem","detail"}, and is always shown. For a data directory, each also has its "segment". Index
-and term are strings, so that no reader rounds them. The command is read-only and works while a node is writing.`;
+and term are strings, so that JSON parsers do not round them. The command is read-only and works while a node is writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

@@ -28,7 +28,7 @@ export class LogExport extends LogCommand {
 
   static override description =
     prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damage is skipped and
-counted on standard error. The format original writes a log file for the Go program. That program treats every entry as
+counted on standard error. --format original writes a log file for peterbourgon/raft. That program treats every entry as
 committed, so only entries that are known to be committed are written; give --committed if there is no data directory
 that records it. The command is read-only and works while a node is writing.`;
 
@@ -106,7 +106,7 @@ that records it. The command is read-only and works while a node is writing.`;
       );
     if (nonCommands > 0)
       this.note(
-        `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
+        `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. peterbourgon/raft will treat them as ordinary commands.`,
       );
   }
 }

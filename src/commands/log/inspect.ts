@@ -30,7 +30,7 @@ import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
 export class LogInspect extends LogCommand {
-  static override summary = 'Browse the entries and the damage of a log.';
+  static override summary = "Browse a log's entries and damage.";
 
   static override description =
     prose`On a terminal it opens a full-screen viewer: ? shows the keys, s the state, q quits. Otherwise it prints a
@@ -112,7 +112,9 @@ is read-only and works while a node is writing: an unfinished write does not cou
     for await (const event of tailLog(location)) {
       // The node has truncated its log, to replace entries.
       if (event.type === 'cut') {
-        this.note(`Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`);
+        this.note(
+          `The node truncated ${event.segment.name} at offset ${event.offset}. The entries below replace the removed ones.`,
+        );
         continue;
       }
       this.#members.observeItem(event);

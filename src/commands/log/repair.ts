@@ -10,6 +10,7 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
+import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
@@ -105,7 +106,8 @@ kept beside it. The exit code is 73 if a node is using the log, and 65 if no saf
     const report = await fillInSuggestedDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
-    for await (const row of readLostRows(plan)) {
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
+    for await (const row of readLostRows(plan, members)) {
       if (loss.entryCount + loss.damagedRangeCount === 0) this.print('this would be lost:');
       if (row.type === 'entry') {
         loss.entryCount++;
@@ -123,7 +125,7 @@ kept beside it. The exit code is 73 if a node is using the log, and 65 if no saf
     await withThroughputBar('Checking', async ({ update }) => {
       for await (const { file, ok, problems } of verifyLog(repaired, { onProgress: update })) {
         if (ok) continue;
-        throw new RaftError('damaged', `${file} is still damaged: ${problems[0]?.detail ?? 'no problem is named'}.`, {
+        throw new RaftError('damaged', `${file} is still damaged: ${problems[0]?.detail ?? 'the cause is unknown'}.`, {
           suggestions: ['The original files are kept as FILE.damaged-N.'],
         });
       }
@@ -132,7 +134,7 @@ kept beside it. The exit code is 73 if a node is using the log, and 65 if no saf
       // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       abstainThrough === undefined
         ? 'The log is repaired.'
-        : 'The log is repaired. Its node can start if another node can lead.',
+        : 'The log is repaired. The node needs another node as leader to catch up.',
     );
   }
 }

@@ -32,7 +32,7 @@ use that instead: raft log verify shows how.`;
 
   static override args = {
     data: requiredArgument(
-      'The data directory of an etcd member, or a damaged database or backup. Give all that you have.',
+      'The data directory of an etcd member, or a damaged database or backup. Pass every copy that you have.',
     ),
   };
 
@@ -95,7 +95,7 @@ async function writeReport(path: string, lines: readonly object[], backup: strin
 /** Checks the outputs first, because reading a large database takes minutes. */
 async function throwIfUnwritable(outputs: readonly [string, string], inputs: readonly string[]): Promise<void> {
   const [output] = outputs;
-  if (output === '-') throw createUsageError('--output needs the name of a file.');
+  if (output === '-') throw createUsageError('--output needs a file name.');
   const taken = outputs.find((path) => existsSync(path));
   if (taken !== undefined) throw createWriteError(taken, createExistsError(taken));
   const directory = await realpath(dirname(output)).catch((cause: unknown) =>
@@ -103,7 +103,7 @@ async function throwIfUnwritable(outputs: readonly [string, string], inputs: rea
   );
   for (const input of inputs.filter((path) => existsSync(path)))
     if (join(directory, '/').startsWith(join(await realpath(input), '/')))
-      throw createUsageError(`${output} would be inside ${input}, which must stay as it is.`, [
+      throw createUsageError(`${output} would be inside ${input}, which must not be modified.`, [
         'Write it elsewhere, if possible to another disk.',
       ]);
 }

@@ -141,7 +141,7 @@ node is writing.`;
 
   async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
     if (flags.prefix !== undefined || flags.value !== undefined)
-      throw createUsageError('--prefix and --value are only for the key-value store.', ['Use --json and jq.']);
+      throw createUsageError('--prefix and --value work only with the key-value store.', ['Use --json and jq.']);
     if ((await readStateFileKeys(await getReadablePath(log), () => false, log)) !== undefined)
       throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
     const { index, term, content, commitIndex } = await this.#replay(log, flags, (location, options) => {

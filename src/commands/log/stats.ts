@@ -5,6 +5,7 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
@@ -68,8 +69,15 @@ or key prefix. The command is read-only and works while a node is writing.`;
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
     const masker = this.createMasker(flags, /* isForPrograms */ false);
     const options = { separators: flags.separators, depth: flags.depth, writerStatus, selection, secrets: masker };
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location);
+    const previewMax = process.stdout.columns || undefined;
     const stats = await withThroughputBar('Counting', async ({ update }) =>
-      computeLogStats(location, { ...options, progress: await createLogProgress(location, update) }),
+      computeLogStats(location, {
+        ...options,
+        members,
+        previewMax,
+        progress: await createLogProgress(location, update),
+      }),
     );
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =

@@ -60,7 +60,7 @@ there is nothing to list or write. The command changes neither the data nor the 
     const isChosen = request.names.length > 0 || (namespace ?? prefix) !== undefined;
     if (output !== undefined && !isChosen && since === undefined)
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
-    if (output === '-') throw createUsageError('--output needs the name of a file.');
+    if (output === '-') throw createUsageError('--output needs a file name.');
     const log = args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);

@@ -23,7 +23,7 @@ export class LogVerify extends BaseCommand {
   static override summary = 'Check a log, data directory or etcd backup, and report all damage.';
 
   static override description =
-    prose`The exit code is 65 if a node would refuse to start with the log, otherwise 0. --json prints one object for
+    prose`The exit code is 65 if a node cannot start from the log, otherwise 0. --json prints one object for
 each file: {"file","bytes","entries","first","last","problems","ok"}, and {"file","snapshotOf","ok"} for snapshots. For
 etcd, Consul, Nomad and Vault, the last object shows whether the server would start: {"system","ok","failure",
 "verdict","notChecked","advice"}. The exit code is 78 for an intact file in an unsupported format. The command is

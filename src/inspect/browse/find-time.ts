@@ -22,7 +22,7 @@ export interface TimeMatch {
 const PROBE_ROWS_MIN = 8;
 const PROBE_ROWS_MAX = 1_000;
 
-const ESTIMATED_TIME_NOTE = 'These entries have no times. This is the first one that can be from then.';
+const ESTIMATED_TIME_NOTE = 'These entries have no timestamps. This is the earliest possible match.';
 
 interface TimestampedRow {
   readonly row: number;
@@ -97,5 +97,5 @@ async function findFirstTimestampedRow(
 }
 
 function createNoTimestampsError(): RaftError {
-  return new RaftError('usage', 'Nothing in this log says when its entries were written.');
+  return new RaftError('usage', 'This log has no timestamps.');
 }

@@ -150,7 +150,7 @@ export class RowIndex {
 
   addDamage(problem: Problem): void {
     const shouldKeepDetail = this.#damages.length < DAMAGES_DESCRIBED_MAX;
-    const detail = shouldKeepDetail ? problem.detail : 'there is too much damage to describe each place';
+    const detail = shouldKeepDetail ? problem.detail : 'no details: the log has too many damaged ranges';
     const damage = { row: this.rowCount, problem: { ...problem, detail } };
     this.#damages.push(damage);
     if (!isPreallocated(problem)) this.#reportedDamages.push(damage);

@@ -1,4 +1,5 @@
 import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
+import { RESERVATION_PREFIX } from '../../raft/model/lock.ts';
 import { listSearchableTexts } from '../entry/entry-summary.ts';
 import { decodeEntryPayload } from '../entry/payload.ts';
 import { TimeLimitedPattern } from './pattern.ts';
@@ -62,11 +63,13 @@ export async function findMatchingRows(
     entryRowNumbers.push(rowNumber);
     const payload = decodeEntryPayload(entry);
     // The list shows members by name, so a search must find the names.
-    const hasMembers = payload.kind === 'configuration' || (payload.kind === 'foreign' && payload.member !== undefined);
+    const texts = listSearchableTexts(payload);
+    const hasMembers =
+      payload.kind === 'foreign'
+        ? (payload.member ?? payload.servers) !== undefined
+        : payload.kind === 'configuration' || texts[0]?.includes(RESERVATION_PREFIX);
     const names = hasMembers ? [log.members.describe(excerpt.row.index, payload, SEARCH_TEXT_CHARACTERS_MAX)] : [];
-    textsPerEntry.push(
-      [...listSearchableTexts(payload), ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
-    );
+    textsPerEntry.push([...texts, ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
   }
   return pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
 }

@@ -5,6 +5,7 @@ import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
+import { parseReservationName } from '../../raft/model/lock.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import { parseKvPayload } from './expression/entry-values.ts';
 import type { AnyPayload } from './payload.ts';
@@ -12,10 +13,10 @@ import { getLossyPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview } from './preview.ts';
 
 /** Formats a command or a level as one line; empty for other entries. Control characters are replaced by dots. */
-export function formatEntrySummary(payload: AnyPayload, charactersMax: number): string {
+export function formatEntrySummary(payload: AnyPayload, charactersMax: number, formatId = (id: string) => id): string {
   if (payload.kind === 'level') return formatTextPreview(formatLevel(payload), charactersMax);
   const command = parseKvPayload(payload);
-  if (command !== null) return formatTextPreview(formatKvCommand(command), charactersMax);
+  if (command !== null) return formatTextPreview(formatKvCommand(command, formatId), charactersMax);
   return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
@@ -54,8 +55,12 @@ function formatLevel({ level }: { readonly level: number }): string {
   return `level ${level}`;
 }
 
-function formatKvCommand(command: KvCommand): string {
+function formatKvCommand(command: KvCommand, formatId = (id: string) => id): string {
   const quote = (text: string) => JSON.stringify(text);
+  const formatLock = (name: string) => {
+    const node = parseReservationName(name);
+    return node === undefined ? `lock ${quote(name)}` : `stop reservation for ${formatId(node.id)}`;
+  };
   switch (command.op) {
     case 'put':
       return `put ${quote(command.key)} = ${quoteValue(command.value)}`;
@@ -77,14 +82,14 @@ function formatKvCommand(command: KvCommand): string {
     case 'txn':
       return formatTransaction(command);
     case 'grant':
-      return `grant a lease of ${command.ttlMs / 1_000} s`;
+      return `grant lease (TTL ${command.ttlMs / 1_000} s)`;
     case 'lock': {
       const slots = command.slots === 1 ? '' : `, ${command.slots} slots`;
-      return `${command.wait ? 'ask for' : 'try'} lock ${quote(command.lock)} as ${command.owner}, lease of ${command.ttlMs / 1_000} s${slots}`;
+      return `${formatLock(command.lock)} by ${command.owner} (TTL ${command.ttlMs / 1_000} s${slots}${command.wait ? '' : ', no wait'})`;
     }
     case 'release':
     case 'expire':
-      return `${command.op} lease ${command.lease}${command.lock === undefined ? '' : ` of lock ${quote(command.lock)}`}`;
+      return `${command.op} lease ${command.lease}${command.lock === undefined ? '' : ` (${formatLock(command.lock)})`}`;
     default:
       return assertNever(command, 'operation');
   }
@@ -92,7 +97,7 @@ function formatKvCommand(command: KvCommand): string {
 
 function formatTransaction({ changes, conditions = [], ttlMs, lease }: Transaction): string {
   return [
-    changes.length === 0 ? 'check' : changes.map(formatKvCommand).join(', '),
+    changes.length === 0 ? 'check' : changes.map((change) => formatKvCommand(change)).join(', '),
     ...(ttlMs === undefined ? [] : [`for ${ttlMs / 1_000} s`]),
     ...(lease === undefined ? [] : [`with lease ${lease}`]),
     ...(conditions.length === 0 ? [] : [`if ${conditions.map(describeCondition).join(' and ')}`]),

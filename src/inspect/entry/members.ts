@@ -7,61 +7,77 @@ import type { SegmentItem } from '../source/log-file.ts';
 import type { ForeignPayload } from '../systems/foreign-entry.ts';
 import { formatEntrySummary } from './entry-summary.ts';
 import type { AnyPayload } from './payload.ts';
-import { formatTextPreview } from './preview.ts';
+import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
 
 const SHORT_ID_DIGITS = 6;
 
-/** The member's id in the name of the lock that a rolling restart takes for it. */
-const STOP_LOCK_ID = /(?<=lock "raft\/stop\/)\d+/;
+/** Consul and Nomad identify a server by a UUID. In Vault, the id is usually a name. */
+const UUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** The configuration from `index` on; 0 for the initial one. It is undefined after a gap, which may hide a change. */
+interface ConfigurationChange {
+  readonly index: number;
+  readonly configuration: Configuration | undefined;
+}
 
 /** What is known about the members of a log's cluster. */
 export class MemberHistory {
   /** Names by id. A native log holds no names, so the caller adds those that it knows. */
   readonly names = new Map<string, string>();
-  /** The learners before each configuration entry, by its index. A joint configuration lists the old voters itself. */
-  readonly #earlierLearners = new Map<number, readonly Member[] | undefined>();
-  /** Undefined after a gap in the log, which may hide a configuration. */
-  #learners: readonly Member[] | undefined;
+  /** The voters that bootstrapped the cluster, which no entry lists. Empty if they are unknown. */
+  initialVoters: readonly Member[] = [];
+  #changes: ConfigurationChange[] = [];
   #lastIndex = 0;
 
   /** Takes every native entry that is read, shown or not, in order. Its command is `length` bytes from `start`. */
   observe(index: number, bytes: Uint8Array, start = 0, length = bytes.length): void {
-    // A cluster is bootstrapped without learners.
-    if (index === 1) this.#learners = [];
-    else if (index !== this.#lastIndex + 1) this.#learners = undefined;
+    if (index === 1 || index !== this.#lastIndex + 1) this.#jumpTo(index);
     this.#lastIndex = index;
     // Millions of entries pass here, so one byte rules out most of them before they are decoded.
     if (bytes[start + ENTRY_MARK.length] !== KIND_CONFIGURATION) return;
     const payload = decodePayload(bytes.subarray(start, start + length));
-    if (payload.kind !== 'configuration') return;
-    this.#earlierLearners.set(index, this.#learners);
-    this.#learners = payload.configuration.learners;
+    if (payload.kind === 'configuration') this.#changes.push({ index, configuration: payload.configuration });
+  }
+
+  #jumpTo(index: number): void {
+    // A new leader may have overwritten the entries from `index` on.
+    this.#changes = this.#changes.filter((change) => change.index < index);
+    const initial = { voters: this.initialVoters, oldVoters: null, learners: [] };
+    if (index === 1) this.#changes = [{ index: 0, configuration: initial }];
+    else if (index > this.#lastIndex && this.#changes.at(-1)?.configuration !== undefined)
+      this.#changes.push({ index: this.#lastIndex + 1, configuration: undefined });
+  }
+
+  /** Finds the last change of the configuration up to and including `index`. */
+  findChange(index: bigint): ConfigurationChange | undefined {
+    return this.#changes.findLast((change) => change.index <= index);
+  }
+
+  /** Remembers the name of a member that a foreign entry introduces. */
+  learnName(payload: ForeignPayload | undefined): void {
+    if (payload?.member?.name !== undefined) this.names.set(payload.member.id, payload.member.name);
   }
 
   observeItem({ item }: SegmentItem): void {
     if (item.type === 'entry') this.observe(Number(item.frame.index), item.frame.command);
   }
 
-  /** Formats an entry as one line. Remembers the name of a member that a foreign entry introduces. */
-  describe(index: bigint, payload: AnyPayload, charactersMax: number): string {
+  /** Formats an entry as one line; empty if there is no more to say than its kind. */
+  describe(index: bigint, payload: AnyPayload, charactersMax = PREVIEW_CHARACTERS_MAX): string {
     if (payload.kind === 'configuration')
       return formatTextPreview(this.#describeConfiguration(index, payload.configuration), charactersMax);
     if (payload.kind === 'foreign') return formatTextPreview(this.#describeForeign(payload), charactersMax);
-    const nameMember = (id: string) => (this.names.has(id) ? `<${this.names.get(id)}>` : id);
-    return formatTextPreview(
-      formatEntrySummary(payload, charactersMax).replace(STOP_LOCK_ID, nameMember),
-      charactersMax,
-    );
+    return formatEntrySummary(payload, charactersMax, (id) => this.formatName({ id, url: null }));
   }
 
   /** Returns the name of a member or, if that is unknown, a short id or its address. */
-  formatName({ id, url }: Member): string {
+  formatName({ id, url }: { readonly id: string; readonly url: string | null }): string {
     const fallback = id.length <= SHORT_ID_DIGITS ? id : url?.replace(/^\w+:\/\//, '');
     return this.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
   }
 
   #describeConfiguration(index: bigint, { voters, oldVoters, learners }: Configuration): string {
-    const oldLearners = this.#earlierLearners.get(Number(index)) ?? learners;
+    const oldLearners = this.findChange(index - 1n)?.configuration?.learners ?? learners;
     const votersBefore = oldVoters ?? voters;
     const listNames = (members: readonly Member[]) => members.map((member) => this.formatName(member)).sort();
     const changes = [
@@ -72,19 +88,30 @@ export class MemberHistory {
       ),
     ].join(', ');
     if (changes !== '') return oldVoters === null ? changes : `${changes} (joint consensus)`;
-    return Object.entries({ voter: voters, learner: learners })
-      .filter(([, members]) => members.length > 0)
-      .map(([role, members]) => `${pluralize(members.length, role)}: ${listNames(members).join(', ')}`)
-      .join('; ');
+    return formatRoles({ voter: listNames(voters), learner: listNames(learners) });
   }
 
-  #describeForeign({ member, description }: ForeignPayload): string {
-    if (member?.name !== undefined) this.names.set(member.id, member.name);
+  #describeForeign(payload: ForeignPayload): string {
+    const { member, servers, description } = payload;
+    if (servers !== undefined && servers.length > 0) {
+      const namesByRole: Record<string, string[]> = { voter: [] };
+      for (const { id, address, role } of servers)
+        namesByRole[role] = [...(namesByRole[role] ?? []), UUID_PATTERN.test(id) ? address : id];
+      return formatRoles(namesByRole);
+    }
+    this.learnName(payload);
     const name = member && this.names.get(member.id);
     return name === undefined
       ? description
       : description.replace(` (${name})`, '').replace(`${member?.id}`, () => name);
   }
+}
+
+function formatRoles(namesByRole: Readonly<Record<string, readonly string[]>>): string {
+  return Object.entries(namesByRole)
+    .filter(([, names]) => names.length > 0)
+    .map(([role, names]) => `${pluralize(names.length, role)}: ${names.join(', ')}`)
+    .join('; ');
 }
 
 function subtract(members: readonly Member[], others: readonly Member[]): readonly Member[] {

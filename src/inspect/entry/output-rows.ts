@@ -87,7 +87,7 @@ interface InspectEntry extends EntryFields {
 interface InspectDamage extends DumpDamage {
   readonly type: 'damage';
   readonly segment: string;
-  /** Whether a node would refuse to start with this damage. */
+  /** Whether this damage keeps a node from starting from this log. */
   readonly fatal: boolean;
 }
 

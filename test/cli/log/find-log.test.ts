@@ -26,7 +26,7 @@ it('names the nodes, and how to name one, to whoever names the directory of thei
   await createCluster(cluster, { machine: 'kv', ports: [7600, 7601, 7602] });
   await expect(findLog(cluster, undefined, () => {})).rejects.toMatchObject({
     code: 'no-such-file',
-    message: `${cluster} is the directory of a cluster, not a log.`,
+    message: `${cluster} is a cluster directory, not a log.`,
     suggestions: [`Use one of its nodes, for example: raft log inspect node1 --dir ${cluster}`],
   });
 });

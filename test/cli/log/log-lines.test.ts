@@ -15,13 +15,13 @@ async function damageLine(name: string): Promise<string | undefined> {
 
 describe('a line of damage', () => {
   it.each([
-    ['bitflip-command', /^ +\d+ {2}!! checksum-mismatch: .* a node refuses to start with it\)$/],
-    ['torn-tail', /^ +\d+ {2}!! torn-tail: .* a node can start with it\)$/],
+    ['bitflip-command', /^ +\d+ {2}!! checksum-mismatch: .* bytes, fatal\)$/],
+    ['torn-tail', /^ +\d+ {2}!! torn-tail: .* bytes, not fatal\)$/],
   ])('cries out for what takes something away: %s', async (name, line) => {
     expect(await damageLine(name)).toMatch(line);
   });
 
   it('does not for the zeros that every crash leaves', async () => {
-    expect(await damageLine('zero-tail')).toMatch(/^ +\d+ {2}zero-tail: .* a node can start with it\)$/);
+    expect(await damageLine('zero-tail')).toMatch(/^ +\d+ {2}zero-tail: 4096 zeros, reserved for more entries$/);
   });
 });

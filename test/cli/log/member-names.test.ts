@@ -36,5 +36,5 @@ it('the table and the search use the names of the cluster around a log', async (
   expect(await findNearestMatch(indexer.rows, request, new AbortController())).toBe(1);
 
   writeFileSync(join(dir, 'cluster.json'), '{');
-  await expect(loadMemberNames(location, members)).resolves.toBeUndefined();
+  await expect(loadMemberNames(location, members)).resolves.toBe(members);
 });

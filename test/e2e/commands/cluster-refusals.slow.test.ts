@@ -149,7 +149,7 @@ describe('a cluster of three', () => {
 
     expect(alone.code).toBe(65);
     expect(alone.stdout).toMatch(
-      /node2: it cannot be repaired this way\. .* must not be truncated\.\n {2}raft log repair \S+node2 --from \S+node[13] {3}#/,
+      /node2: no safe repair was found\. .* must not be truncated\.\n {2}raft log repair \S+node2 --from \S+node[13] {3}#/,
     );
     expect(running.code).toBe(73);
     expect(repair).toMatchObject({ code: 0, stdout: expect.stringContaining('from the other log') });

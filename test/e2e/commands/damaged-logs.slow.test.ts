@@ -82,7 +82,7 @@ describe('a node whose log is damaged', () => {
     expect(verified.code).toBe(fatal ? 65 : 0);
     const { problems } = JSON.parse(verified.stdout);
     expect(problems[0]).toMatchObject({ problem: kind, offset, fatal });
-    const weight = fatal ? 'a node refuses to start with it' : 'a node can start with it';
+    const weight = fatal ? ', fatal' : ', not fatal';
     expect(inspected.stdout).toMatch(new RegExp(`${offset}  !! ${kind}: .*${weight}`));
     expect([inspected.code, planned.code]).toEqual([0, 0]);
     const [plan] = planned.stdout.split('\n');

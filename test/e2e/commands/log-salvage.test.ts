@@ -68,7 +68,7 @@ it('is proposed for a database whose first pages are lost', async () => {
 });
 
 it.each([
-  ['an output inside its input', ['data', '-o', 'data/out.db'], 2, 'must stay as it is'],
+  ['an output inside its input', ['data', '-o', 'data/out.db'], 2, 'must not be modified'],
   ['an output that exists', ['data', '-o', 'data/member/snap/db'], 73, 'already exists'],
   [
     'a backup of another program',

@@ -202,7 +202,7 @@ describe('the key-value state of a log', () => {
       { type: 'item', key: 'a', value: '3', index: 3 },
     ]);
     expect([found.code, none.code]).toEqual([0, 3]);
-    expect(found.stdout).toContain('put a 3\n"a": "1" -> "3"\n');
+    expect(found.stdout).toMatch(/put +"a" = "3"\n"a": "1" -> "3"\n/);
     expect(none.stderr).toContain('The condition is never true, up to index 4.');
     expect([exported.code, again.code]).toEqual([0, 73]);
     expect((await readFile(table, 'utf8')).split('\n')).toHaveLength(6);
@@ -242,7 +242,7 @@ describe('a time', () => {
       { index: '21' },
       { problem: 'zero-tail' },
     ]);
-    expect(stderr).toMatch(/have no timestamps.* index 19 to 21 were written after .* and before /);
+    expect(stderr).toMatch(/has no timestamps.* entries 19 to 21 were written after .* and before /);
   });
 });
 

@@ -41,6 +41,38 @@ it('claims no change of learners after a gap in the log', () => {
   expect(describeAt(history, 3, '1', '3')).toBe('1 voter: node1; 1 learner: node3');
 });
 
+it('knows the members at each index, except after a gap', () => {
+  const history = createHistory();
+  history.initialVoters = [{ id: nodeId('1'), url: null, incarnation: null }];
+  const findVoters = (index: bigint) =>
+    history
+      .findChange(index)
+      ?.configuration?.voters.map(({ id }) => id)
+      .join('');
+  history.observe(1, new Uint8Array(1));
+  describeAt(history, 2, '12');
+  history.observe(4, new Uint8Array(1));
+  describeAt(history, 5, '123');
+  expect([1n, 2n, 3n, 4n, 5n, 6n].map(findVoters)).toEqual(['1', '12', undefined, undefined, '123', '123']);
+});
+
+it('forgets a configuration that a new leader has overwritten', () => {
+  const history = createHistory();
+  describeAt(history, 1, '1');
+  describeAt(history, 2, '1', '2');
+  history.observe(2, new Uint8Array(1));
+  expect(history.findChange(2n)).toMatchObject({ index: 1, configuration: { learners: [] } });
+});
+
+it('lists the servers of Consul, Nomad and Vault by id, or by address if the id is a UUID', () => {
+  const servers = [
+    { id: 'vault-2', address: '10.0.0.2:8201', role: 'learner' },
+    { id: 'dad73218-18c3-7b01-a7b1-e2b48d04c4a8', address: '10.0.0.1:8300', role: 'voter' },
+  ];
+  const payload = { kind: 'foreign', shownKind: 'configuration', changes: [], description: '', servers } as const;
+  expect(new MemberHistory().describe(1n, payload)).toBe('1 voter: 10.0.0.1:8300; 1 learner: vault-2');
+});
+
 it('shortens the id of a member without a name', () => {
   const member = { id: nodeId(LONG_ID), url: null, incarnation: null };
   expect(createHistory().formatName(member)).toBe('971265…');
@@ -52,7 +84,7 @@ it('names the member in the lock of a rolling restart', () => {
     [1, { session: 1, sequence: 1, text: '{"op":"release","lease":6,"lock":"raft/stop/4/1"}' }],
   ]);
   const payload = decodePayload(entry?.command ?? new Uint8Array());
-  expect(createHistory().describe(1n, payload, 100)).toBe('release lease 6 of lock "raft/stop/<node4>/1"');
+  expect(createHistory().describe(1n, payload, 100)).toBe('release lease 6 (stop reservation for node4)');
 });
 
 it('names a member of etcd once an entry has introduced it', () => {

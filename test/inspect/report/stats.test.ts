@@ -125,10 +125,10 @@ describe('statistics', () => {
     );
     const largest = (columns?: number) => renderLogStats(found, columns).split('\n').at(-1) ?? '';
 
-    expect(largest(80)).toMatch(/ configuration {2}7 voters: 1844674407370955\d*…$/);
+    expect(largest(80)).toMatch(/term 1 {2}7 voters: 1844674407370955[\d,]*…$/);
     expect(largest(80)).toHaveLength(80);
     expect(largest(300)).toContain(voters.map(({ id }) => id).join(','));
-    for (const text of [largest(), largest(0)]) expect(text).toMatch(/ configuration {2}.{59}…$/);
+    for (const text of [largest(), largest(0)]) expect(text).toMatch(/term 1 {2}.{59}…$/);
   });
 
   it('count the clients and the busiest keys, but no reads of keys', async () => {

@@ -89,7 +89,7 @@ function createExpressionError(
   range: TextRange | undefined,
 ): RaftError {
   const positionText = range === undefined ? '' : ` at character ${range.start + 1}`;
-  return new RaftError('usage', `${flag} is not understood${positionText}: ${summary}.`, {
+  return new RaftError('usage', `${flag} is invalid${positionText}: ${summary}.`, {
     suggestions: [
       ...(range === undefined ? [] : renderErrorMarker(text, range)),
       `Known names: ${Object.keys(variables).join(', ')}.`,
@@ -120,6 +120,6 @@ function isTextRange(value: unknown): value is TextRange {
 /** Shortens an error message of the CEL library so that it can follow a colon in a sentence. */
 function toLowercaseClause(summary: string): string {
   const [line = ''] = summary.trim().split('\n');
-  const clause = line.replace('Unexpected token: EOF', 'something is missing here').replace(/\.$/, '');
+  const clause = line.replace('Unexpected token: EOF', 'the expression is incomplete').replace(/\.$/, '');
   return clause === '' ? 'it cannot be evaluated' : clause.charAt(0).toLowerCase() + clause.slice(1);
 }

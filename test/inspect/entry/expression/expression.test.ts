@@ -48,7 +48,7 @@ describe('a condition', () => {
 
   it('that is cut short is refused with the place', async () => {
     expect(await refusal('index > ')).toEqual([
-      '--where is not understood at character 9: something is missing here.',
+      '--where is invalid at character 9: the expression is incomplete.',
       'index > ',
       '        ^',
       'Known names: index, term, offset, size, kind, text, op, key, value, session, sequence, time, caller.',
@@ -67,7 +67,7 @@ describe('a condition', () => {
     ['process.exit(1) == 1', 1, '^^^^^^^'],
   ])('%s is refused at character %i', async (text, character, mark) => {
     const [message, line, pointer] = await refusal(text);
-    expect(message).toContain(`--where is not understood at character ${character}: `);
+    expect(message).toContain(`--where is invalid at character ${character}: `);
     expect([line, pointer]).toEqual([text, mark]);
   });
 

@@ -93,7 +93,7 @@ it('a backup shows its space, and what frees it', async () => {
   const etcdctl = 'etcdctl --endpoints=http://127.0.0.1:43030';
   expect(space && renderSpaceReport({ file: 'backup.db', isExact: space.isExact, parts: space.parts })).toBe(
     [
-      'space of backup.db',
+      'disk usage of backup.db',
       '  current keys     1.4 KiB',
       `  old revisions    2.6 KiB  ${etcdctl} snapshot save before-compact-36.db && ${etcdctl} compact --physical 36`,
       '  page overhead   20.0 KiB',
