@@ -32,7 +32,7 @@ it('keeps selected damage red, and shows a command that can be pasted', async ()
   const path = fixturePath('damaged-log/bitflip-command.log');
   const screen = await Inspected.open(path, { columns: 80, rows: 24 }, 'my node.log');
   await screen.press('e');
-  expect(screen.lines.flat().find(({ text }) => text.startsWith('!!'))?.style).toBe('alarm');
+  expect(screen.lines.flat().find(({ text }) => text.includes('!!'))?.style).toBe('alarm');
   expect(screen.frame).toContain("raft log verify 'my node.log'");
   screen.close();
 });

@@ -40,7 +40,7 @@ describe('a filter', () => {
       expect(`${keys} ${screen.at}`).toBe(`${keys} ${index}`);
     }
     await screen.press(':301<enter>');
-    expect(screen.frame).toContain('Index 301 does not match.');
+    expect(screen.frame).toContain('Index 301 is filtered out.');
     await screen.press('m&<enter>');
     expect(screen.at).toBe('4400');
     expect(screen.rowCount).toBe(5000);
@@ -53,8 +53,8 @@ describe('a filter', () => {
     bytes[200] = (bytes[200] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
     await screen.press('f&k(8|40) <enter>');
-    expect(screen.frame).toMatch(/1 of 29 entries, 1 damage ╮$/m);
-    expect(screen.frame).toMatch(/!! checksum-mismatch[\s\S]*put "k8"/);
+    expect(screen.frame).toMatch(/1 of 29 entries, 1 damaged range ╮$/m);
+    expect(screen.frame).toMatch(/!! .*bad checksum[\s\S]*put "k8"/);
     await appendFile(`${dir.path}/a.log`, puts(20, 31));
     await screen.update();
     expect(screen.at).toBe('40');

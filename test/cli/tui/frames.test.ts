@@ -77,7 +77,7 @@ describe('the frames of the inspector', () => {
     const inspected = await Inspected.open(await dir.write('tour.log', tour()), { columns, rows });
     await inspected.press(pane === 'detail' ? ':4<enter><enter>s' : ':4<enter>s');
     expectFrame(`${columns}x${rows}-state-alone`, inspected.frame);
-    expect(inspected.frame.split('\n').at(-1)).toMatch(/q quit$/);
+    expect(inspected.frame.split('\n').at(-1)).toMatch(/^\? help {2}q quit/);
     inspected.close();
   });
 

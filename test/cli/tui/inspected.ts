@@ -166,8 +166,8 @@ export class Inspected {
 
   /** The styled text inside the panels. */
   get lines(): readonly Line[] {
-    const { list, detail, side } = buildInspectorView(this.state, this.#shown());
-    return [list, detail, side].flatMap((panel) => (Array.isArray(panel?.children) ? panel.children : []));
+    const { list, details } = buildInspectorView(this.state, this.#shown());
+    return [list, ...details].flatMap((panel) => (Array.isArray(panel?.children) ? panel.children : []));
   }
 
   #shown(): InspectorData {

@@ -78,7 +78,7 @@ describe('a time after :', () => {
     const plain = await Inspected.open(fixturePath('seed-log/cluster-node1.log'), SIZE);
     await plain.press(':14:05<enter>');
     await plain.search();
-    expect(plain.frame).toContain('Nothing in this log says when its entries were written.');
+    expect(plain.frame).toContain('This log has no timestamps.');
     plain.close();
   });
 });

@@ -158,7 +158,7 @@ describe('the keys of the inspector', () => {
   it('say where the log ends to whoever goes beyond, unless damage may hold more', async () => {
     for (const [name, keys, words] of [
       ['zero-tail', ':9999<enter>', 'There is no index 9999. The last one is 402.'],
-      ['torn-tail', ':9999<enter>', 'There is no index 9999. It would be here.'],
+      ['torn-tail', ':9999<enter>', 'There is no index 9999. This is the nearest row.'],
       ['bitflip-command', ':0<enter>', 'There is no index 0. The first one is 1.'],
     ] as const) {
       const screen = await Inspected.open(fixturePath(`damaged-log/${name}.log`), SIZE);
@@ -175,7 +175,7 @@ describe('the keys of the inspector', () => {
     await screen.press('G');
     expect(screen.at).toBe('zero-tail');
     expect(screen.frame).not.toContain('!');
-    expect(screen.frame).toMatch(/╭ zeros [\s\S]*╰ offset 101793/);
+    expect(screen.frame).toMatch(/╭ Free space [\s\S]*╰ offset 101793/);
   });
 
   it('take an offset in decimal or hexadecimal, also in the middle of a frame', async () => {

@@ -25,7 +25,7 @@ describe('raft log inspect on a terminal', () => {
 
   it('erases before a changed line: after a full one, terminals remove its last character', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(/299 entries, 1 damage ╮$/m);
+    await terminal.shows(/299 entries, 1 damaged range ╮$/m);
     terminal.type(':222\r');
     await terminal.shows(at(222));
     expect(terminal.raw).not.toContain('\u001b[K');
@@ -46,7 +46,7 @@ describe('raft log inspect on a terminal', () => {
       // The terminal itself moves the old lines about: only the whole frame is the new one.
       await terminal.shows((text) => {
         const lines = text.split('\n');
-        const isFramed = /299 entries, 1 damage ╮/.test(lines[0] ?? '') && /q quit/.test(lines[rows - 1] ?? '');
+        const isFramed = /299 entries, 1 damaged range ╮/.test(lines[0] ?? '') && /q quit/.test(lines[rows - 1] ?? '');
         return isFramed && lines[0]?.length === columns && at(299).test(text);
       });
     }
@@ -60,7 +60,7 @@ describe('raft log inspect on a terminal', () => {
 
   it('is stopped by Ctrl-Z with the terminal as it was, and continues where it was', async () => {
     const terminal = inspect(damagedLog(), [], { hasJobs: true });
-    await terminal.shows(/299 entries, 1 damage ╮$/m);
+    await terminal.shows(/299 entries, 1 damaged range ╮$/m);
     terminal.type(':7\r');
     await terminal.shows(at(7));
     terminal.type('\u001a');
@@ -93,7 +93,7 @@ describe('raft log inspect on a terminal', () => {
     append(4, [4, 'put last 4']);
     await terminal.shows(at(4));
     terminal.type('x');
-    await terminal.shows(/╭ index 4, term 1 [\s\S]*╰ offset 0 of 0{19}4\.log/);
+    await terminal.shows(/╭ Entry 4, term 1 [\s\S]*╰ offset 0 of 0{19}4\.log/);
     await terminal.shows(/4 entries, no damage ╮$/m);
 
     terminal.type('s');
@@ -109,11 +109,11 @@ describe('raft log inspect on a terminal', () => {
 
   it('shows what was chosen alone, and sends no colours if it is asked not to', async () => {
     const args = ['--where', 'key.endsWith("99")'];
-    const terminal = inspect(damagedLog(), args, { env: { NO_COLOR: '1' } });
-    await terminal.shows(/^╭ \S*node\.log {2}--where 'key.* 3 of 299 entries, 1 damage ╮$/m);
-    await terminal.shows(/put "key99" [\s\S]*!! checksum[\s\S]*put "key199" [\s\S]*put "key299" /);
+    const terminal = inspect(damagedLog(), args, { columns: 100, env: { NO_COLOR: '1' } });
+    await terminal.shows(/^╭ \S*node\.log {2}--where 'key.* 3 of 299 entries, 1 damaged range ╮$/m);
+    await terminal.shows(/put "key99" [\s\S]*!! .*bad checksum[\s\S]*put "key199" [\s\S]*put "key299" /);
     terminal.type('e');
-    await terminal.shows(/>.*!! checksum-mismatch/);
+    await terminal.shows(/>.*!! .*bad checksum/);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: The colours of a terminal are control sequences.
     expect(terminal.raw).not.toMatch(/\u001b\[[0-9;]*[1-9][0-9;]*m/);
   });

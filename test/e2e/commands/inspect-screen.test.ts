@@ -12,7 +12,7 @@ function copiedIn({ raw }: { readonly raw: string }): string | undefined {
 describe('raft log inspect on a terminal of 80x24', () => {
   it('shows the log at once, takes keys, and gives the terminal back', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(/299 entries, 1 damage ╮$/m);
+    await terminal.shows(/299 entries, 1 damaged range ╮$/m);
     await terminal.shows(/noop/);
     expect(terminal.lines.at(-1)).toMatch(/\? help {2}q quit/);
     expect(terminal.text).toMatch(/^╰ row 1 of 300/m);
@@ -31,7 +31,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ['G', at(300)],
       [':222\r', at(222)],
       ['T', at(201)],
-      ['E', />.*!! checksum-mismatch/],
+      ['E', />.*!! .*bad checksum/],
       ['t', at(201)],
       ['/key27[0-9]\r', at(270)],
       ['n', at(271)],
@@ -41,8 +41,8 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ["''", at(270)],
       ['?', /other keys go back/],
       ['z', at(270)],
-      ['&key1\\d9 \r', /10 of 299 entries, 1 damage ╮$/m],
-      ['&\r', /^╭ \S+ ─+ 299 entries, 1 damage ╮$/m],
+      ['&key1\\d9 \r', /10 of 299 entries, 1 damaged range ╮$/m],
+      ['&\r', /^╭ \S+ ─+ 299 entries, 1 damaged range ╮$/m],
       ['f', /following/],
     ] as const) {
       terminal.type(keys);
@@ -68,11 +68,11 @@ describe('raft log inspect on a terminal of 80x24', () => {
     terminal.type('\r');
     await terminal.shows((text) => text.includes('put "key7"') && !/index +term/.test(text));
     terminal.type('x');
-    await terminal.shows(/^│ created: "value"/m);
+    await terminal.shows(/^│ effect +created: "value"/m);
     terminal.type('s');
     await terminal.shows(/after index 7: 6 keys [\s\S]*new "key7" = "value"[\s\S]*\* key7 = value/);
     terminal.type('s');
-    await terminal.shows((text) => /^│ created: "value"/m.test(text) && !text.includes('after index'));
+    await terminal.shows((text) => /^│ effect +created: "value"/m.test(text) && !text.includes('after index'));
     terminal.type('\r');
     await terminal.shows(at(7));
     terminal.type('\u0003');
@@ -86,17 +86,14 @@ describe('raft log inspect on a terminal of 80x24', () => {
     for (const [keys, shown] of [
       [
         ':12\r',
-        /^│ created: Pod, nginx:1.25, Pending +│\n│ no earlier change in the log {3}next \(c\): index 13, <1 s after /m,
+        /^│ effect +created: Pod, nginx:1.25, Pending +│\n│ previous +none in this log +│\n│ next +index 13, <1 s later /m,
       ],
-      [
-        ']',
-        /^│ phase: Pending -> Running +│\n│ previous change \(C\): index 12, <1 s before[ │\n]+next \(c\): index 28/m,
-      ],
-      ['c', /^│ DELETED +│\n│ previous change \(C\): index 13, ~3.5 s before[ │\n]+no later change /m],
+      [']', /^│ effect +phase: Pending -> Running +│\n│ previous +index 12, <1 s earlier[ │\n]+next +index 28/m],
+      ['c', /^│ effect +DELETED +│\n│ previous +index 13, ~3.5 s earlier[ │\n]+next +none /m],
       ['c', /^No later change of this key in the log\.$/m],
       ['C', at(13)],
       ['[', at(12)],
-      [':26\r', /^│ not changed: its condition was false /m],
+      [':26\r', /^│ effect +not changed: its condition was false /m],
       [':1999-01-01\r', at(1)],
       [':5\rc', /^This row changes no key\.$/m],
     ] as const) {

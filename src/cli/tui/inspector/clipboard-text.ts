@@ -44,7 +44,7 @@ export async function readClipboardText(
   const isText = tryDecodeUtf8(payload.command) !== undefined;
   return isText
     ? { label: 'the command', text: getLossyPayloadText(payload) }
-    : { label: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
+    : { label: 'the command as hex', text: Buffer.from(payload.command).toString('hex') };
 }
 
 /** Describes what was copied. Copying uses the escape sequence OSC 52, so the text also names the required setting. */

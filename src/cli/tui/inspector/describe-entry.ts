@@ -5,17 +5,20 @@ import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.t
 import type { MemberHistory } from '../../../inspect/entry/members.ts';
 import {
   type AnyPayload,
+  decodeEntryPayload,
+  findEntryCaller,
   getPayloadKind,
   getPayloadTimeMs,
   listTransactionChanges,
 } from '../../../inspect/entry/payload.ts';
 import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/entry/preview.ts';
-import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
+import type { EntryContent, RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
-import { type Line, span } from '../screen/line.ts';
+import { type Line, type Style, span } from '../screen/line.ts';
+import { truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
 
 /** The rest of a longer text would not be visible in any terminal. */
 export const FIELD_CHARACTERS_MAX = 2_000;
@@ -23,31 +26,40 @@ export const FIELD_CHARACTERS_MAX = 2_000;
 /** A value up to this length is read in the headline, and is not repeated below it. */
 const SHORT_VALUE_CHARACTERS_MAX = 40;
 
-/** Says what an entry does. */
-export function formatHeadline(index: bigint, payload: AnyPayload, members: MemberHistory): string {
-  if (payload.kind === 'noop') return 'noop: the first entry of a leader, which commits entries of earlier terms';
-  if (payload.kind === 'level') return `level ${payload.level}: older versions of raft cannot read what follows`;
-  if (payload.kind === 'unknown') return `unknown kind ${payload.kindByte}: nodes of this version stop here`;
+const LABEL_COLUMNS = 10;
+
+export function describeEntry(index: bigint, entry: EntryContent, members: MemberHistory) {
+  const payload = decodeEntryPayload(entry);
+  return {
+    headline: formatHeadline(index, payload, members),
+    fields: renderEntryFields(payload, findEntryCaller(entry), members),
+    rawFields: renderRawFields(payload),
+    isBinary: isBinary(payload),
+    text: renderEntryText(payload),
+  };
+}
+
+function formatHeadline(index: bigint, payload: AnyPayload, members: MemberHistory): string {
+  if (payload.kind === 'noop') return 'noop: a new leader writes it to commit earlier entries';
+  if (payload.kind === 'level') return `level ${payload.level}: older versions cannot read later entries`;
+  if (payload.kind === 'unknown') return `unknown kind ${payload.kindByte}: this version cannot apply it`;
   return members.describe(index, payload, FIELD_CHARACTERS_MAX) || getPayloadKind(payload);
 }
 
 /** Renders the members of a configuration, or the time of an entry and the client that sent it. */
-export function renderEntryFields(
-  payload: AnyPayload,
-  caller: string | undefined,
-  members: MemberHistory,
-): readonly Line[] {
-  if (payload.kind === 'configuration')
-    return renderMembers(payload.configuration, (member) => `${members.formatName(member)}  ${member.url ?? ''}`);
+function renderEntryFields(payload: AnyPayload, caller: string | undefined, members: MemberHistory): readonly Line[] {
+  if (payload.kind === 'configuration') return renderNamedMembers(payload.configuration, members);
   const timeMs = getPayloadTimeMs(payload);
+  const servers = payload.kind === 'foreign' ? (payload.servers ?? []) : [];
   return [
+    ...servers.map(({ id, address, role }) => renderField(role, `${address}  ${id}`)),
     ...(timeMs === undefined ? [] : [renderField('time', formatUtcTime(timeMs))]),
     ...(caller === undefined ? [] : [renderField('caller', caller)]),
   ];
 }
 
 /** Renders what goes with the hex dump: the ids of members, and the place of a command in its client's session. */
-export function renderRawFields(payload: AnyPayload): readonly Line[] {
+function renderRawFields(payload: AnyPayload): readonly Line[] {
   if (payload.kind === 'configuration') return renderMembers(payload.configuration, formatMemberId);
   if (payload.kind === 'foreign' && payload.member !== undefined) return [renderField('member', payload.member.id)];
   if (payload.kind !== 'session') return [];
@@ -60,7 +72,7 @@ export function renderRawFields(payload: AnyPayload): readonly Line[] {
 }
 
 /** Renders the value or the command of an entry, unless the headline shows it. JSON is pretty-printed. */
-export function renderEntryText(payload: AnyPayload): readonly string[] {
+function renderEntryText(payload: AnyPayload): readonly string[] {
   // The text of a Nomad message is its type, and then its fields as JSON.
   if (payload.kind === 'foreign' && payload.nomad !== undefined)
     return renderValueLines(payload.nomad.formatMessage().replace(/^.*?: /, ''));
@@ -74,7 +86,7 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
 }
 
 /** Whether an entry has no better form than hex: its kind is unknown, or its command is not text. */
-export function isBinary(payload: AnyPayload): boolean {
+function isBinary(payload: AnyPayload): boolean {
   return (
     getPayloadKind(payload) === 'unknown' || ('command' in payload && tryDecodeUtf8(payload.command) === undefined)
   );
@@ -88,6 +100,10 @@ function renderValues(changes: readonly RequestedChange[]): readonly string[] {
   return changes
     .filter(({ value, text = value }) => needsOwnLines(text))
     .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...renderValueLines(text)]);
+}
+
+export function renderNamedMembers(configuration: Configuration, members: MemberHistory): readonly Line[] {
+  return renderMembers(configuration, (member) => `${members.formatName(member)}  ${member.url ?? ''}`);
 }
 
 function renderMembers(
@@ -107,6 +123,17 @@ function formatMemberId({ id, url, incarnation }: Member): string {
   return [id, url ?? 'in the same process', ...(incarnation === null ? [] : [`incarnation ${incarnation}`])].join('  ');
 }
 
-function renderField(name: string, text: string): Line {
-  return [span(`${name} `.padEnd('old voter '.length), 'dim'), span(formatTextPreview(text, FIELD_CHARACTERS_MAX))];
+export function renderField(name: string, text: string, style: Style = 'plain'): Line {
+  return [span(name.padEnd(LABEL_COLUMNS), 'dim'), span(formatTextPreview(text, FIELD_CHARACTERS_MAX), style)];
+}
+
+export function wrapField(name: string, text: string, columns: number, style?: Style, linesMax?: number): Line[] {
+  const pieces = wrapAndTruncate(text, Math.max(1, columns - LABEL_COLUMNS), linesMax);
+  return pieces.map((piece, i) => renderField(i === 0 ? name : '', piece, style));
+}
+
+export function wrapAndTruncate(text: string, columns: number, linesMax = Number.POSITIVE_INFINITY): readonly string[] {
+  const lines = wrapParagraph(text, columns);
+  if (lines.length <= linesMax) return lines;
+  return [...lines.slice(0, linesMax - 1), `${truncateToWidth(lines[linesMax - 1] ?? '', columns - 1)}…`];
 }

@@ -4,7 +4,6 @@
 import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '../../../inspect/browse/row-content.ts';
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { MemberHistory } from '../../../inspect/entry/members.ts';
-import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -23,54 +22,74 @@ import {
   wrapToLines,
 } from '../screen/line.ts';
 import { splitAtWidth, wrapShellCommand } from '../screen/text-width.ts';
-import { formatHeadline, isBinary, renderEntryFields, renderEntryText, renderRawFields } from './describe-entry.ts';
+import { describeEntry, renderField, wrapAndTruncate, wrapField } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import type { EntryEffect } from './history-loader.ts';
-import { renderEntryEffect, wrapAndTruncate } from './history-view.ts';
-import type { DetailFormat, InspectorState } from './inspector-state.ts';
-import { findRow, isSameRow, renderDamage } from './list-view.ts';
+import { renderEntryEffect } from './history-view.ts';
+import { type DetailFormat, type InspectorState, PANEL_FRAME } from './inspector-state.ts';
+import { isSameRow } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
   readonly title: string;
-  /** The place of the row in its file, for a hex dump. */
+  /** The place of the row in its file, if a hex dump is shown. */
   readonly location?: string;
   readonly lines: readonly Line[];
   /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;
   readonly format: DetailFormat;
+  /** The hex dump, if it has a panel of its own in the rows that `lines` leaves free. */
+  readonly dump?: readonly Line[];
 }
+
+/** Most entries fit in this many rows, so the panel below them stays in place while the cursor moves. */
+const DETAIL_ROWS_MIN = 10;
+const DUMP_ROWS_MIN = 4;
 
 /** Renders the pane for the selected row. `bytes` and `entryEffect` are undefined until the row has been read. */
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
   { bytes, entryEffect, name = 'LOG' }: Pick<InspectorData, 'bytes' | 'entryEffect'> & { readonly name?: string },
-  { rows, columns }: TerminalSize,
+  { rows, columns, canSplit = false }: TerminalSize & { readonly canSplit?: boolean },
 ): DetailPane {
   const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
   if (log.rowCount === 0) return { title: 'No entry', ...blankPane };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
   const title = formatTitle(row, state.indexName);
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
-  const { headerLines, body, format } =
+  const { headerLines, text, dump } =
     row.type === 'damage'
-      ? buildDamageDetail(row, bytes, describeNeighbours(log, state), name, columns)
+      ? buildDamageDetail(row, bytes, name, { rows, columns })
       : buildEntryDetail(row, bytes, { entryEffect, members: log.members }, state, columns);
+  const format = text === undefined ? 'hex' : 'text';
+  const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
+  const location = `${length}offset ${row.offset} of ${row.segment.name}`;
+  const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length + (text?.lineCount ?? 0));
+  const dumpRows = rows - upperRows - PANEL_FRAME.rows;
+  // A dump in its own panel does not scroll. If the user has asked for hex, all of it must fit.
+  if (canSplit && dump.lineCount > 0 && dumpRows >= (text === undefined ? dump.lineCount : DUMP_ROWS_MIN)) {
+    const upper = [...headerLines, ...(text?.renderRange(0, text.lineCount) ?? [])];
+    const lines = Array.from({ length: upperRows }, (_, i) => upper[i] ?? EMPTY_LINE);
+    const more = dump.lineCount > dumpRows ? [line('… x shows all', 'dim')] : [];
+    const dumpLines = [...dump.renderRange(0, dumpRows - more.length), ...more];
+    return { title, location, lines, lineCount: upperRows, format, dump: dumpLines };
+  }
+  const body = text ?? dump;
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
   const shownHeader = headerLines.slice(firstLine, firstLine + rows);
   const firstBodyLine = Math.max(0, firstLine - headerLines.length);
-  const shownBody = body.renderRange(firstBodyLine, firstBodyLine + rows - shownHeader.length);
-  const location = format === 'hex' ? `offset ${row.offset} of ${row.segment.name}` : '';
-  return { title, location, lines: [...shownHeader, ...shownBody], lineCount, format };
+  const lines = [...shownHeader, ...body.renderRange(firstBodyLine, firstBodyLine + rows - shownHeader.length)];
+  return { title, location: format === 'hex' ? location : '', lines, lineCount, format };
 }
 
-/** The content of the pane: header lines, then a hex dump or text. */
+/** The content of the pane: header lines, then text or a hex dump. */
 interface DetailContent {
   readonly headerLines: readonly Line[];
-  readonly body: LazyLines;
-  readonly format: DetailFormat;
+  /** Undefined in the format `hex`. */
+  readonly text?: LazyLines;
+  readonly dump: LazyLines;
 }
 
 /** Lines that are rendered only when they become visible. */
@@ -79,7 +98,7 @@ interface LazyLines {
   readonly renderRange: (from: number, to: number) => readonly Line[];
 }
 
-const SECRETS_MASKED_NOTE = 'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
+const SECRETS_MASKED_NOTE = 'Secrets are masked, so later offsets differ from the file. --secrets shows them.';
 
 /** The selected entry is cached, because a large one is slow to decode and each keystroke redraws the pane. */
 const entryContents = new WeakMap<RowBytes, ReturnType<typeof decodeEntryContent>>();
@@ -88,16 +107,7 @@ function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: 
   const unmaskedEntry = decodeRowEntry(rowBytes);
   if (unmaskedEntry === undefined) return undefined;
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, rowBytes.row.segment);
-  const payload = decodeEntryPayload(entry);
-  return {
-    unmaskedEntry,
-    entry,
-    headline: formatHeadline(rowBytes.row.index, payload, members),
-    fields: renderEntryFields(payload, findEntryCaller(entry), members),
-    rawFields: renderRawFields(payload),
-    isBinary: isBinary(payload),
-    text: renderEntryText(payload),
-  };
+  return { unmaskedEntry, entry, ...describeEntry(rowBytes.row.index, entry, members) };
 }
 
 function buildEntryDetail(
@@ -112,60 +122,49 @@ function buildEntryDetail(
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
-    return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes'), format: 'hex' };
+    return { headerLines, dump: createHexBody(bytes, row.offset, columns, 'bytes') };
   }
   const { unmaskedEntry, entry } = content;
   const format = chosenFormat ?? (content.isBinary ? 'hex' : 'text');
   // The headline is cut short only if the lines below it show the rest.
   const linesMax = format === 'hex' ? 1 : content.text.length > 0 ? 2 : Number.POSITIVE_INFINITY;
   const headline = wrapAndTruncate(content.headline, columns, linesMax).map((text) => line(text, 'bold'));
-  if (row.isOverwritten === true) headline.push(line('overwritten: a later entry of this log has replaced it', 'note'));
+  if (row.isOverwritten === true) headline.push(line('A later entry has overwritten this one.', 'note'));
   const isMasked = entry !== unmaskedEntry;
-  if (format === 'text') {
-    const { summaryLines, diffLines } = renderEntryEffect(entryEffect, columns, indexName);
-    const maskedNote = isMasked ? [line('Secrets are masked. --secrets shows them.', 'note')] : [];
-    const sections = [[...headline, ...summaryLines], diffLines, [...content.fields, ...maskedNote]];
-    const headerLines = sections.flatMap((lines) => (lines.length === 0 ? [] : [...lines, EMPTY_LINE]));
-    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
-    const shownHeader = text.length === 0 ? headerLines.slice(0, -1) : headerLines;
-    return { headerLines: highlightMatches(shownHeader, pattern), body: createTextBody(text, pattern), format };
-  }
   const isNative = entry.foreign === undefined;
+  const shownBytes = replaceCommand(bytes, unmaskedEntry, entry);
+  const dump = createHexBody(shownBytes, row.offset, columns, isNative ? 'frame' : 'bytes');
+  if (format === 'text') {
+    const maskedNote = isMasked ? [line('Secrets are masked. --secrets shows them.', 'note')] : [];
+    const fields = [...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
+    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
+    const headerLines = highlightMatches([...headline, ...fields, ...(text.length === 0 ? [] : [EMPTY_LINE])], pattern);
+    return { headerLines, text: createTextBody(text, pattern), dump };
+  }
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
-  return {
-    headerLines: [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields],
-    body: createHexBody(replaceCommand(bytes, unmaskedEntry, entry), row.offset, columns, isNative ? 'frame' : 'bytes'),
-    format,
-  };
+  const headerLines = [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields];
+  return { headerLines, dump };
 }
 
-function buildDamageDetail(
-  row: IndexedDamage,
-  { bytes }: RowBytes,
-  neighbours: readonly string[],
-  logName: string,
-  columns: number,
-): DetailContent {
-  const { text: description, style } = renderDamage(row);
-  const command = `raft log verify ${quoteShellArg(logName)}   # shows what to do`;
-  const remedy = isPreallocated(row) ? [] : wrapShellCommand(command, columns);
-  const descriptionLines = [...wrapToLines(description, columns, style), ...remedy.map((text) => line(text))];
-  const truncationNote = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
-  const range = `bytes ${row.offset}..${row.offset + row.length}${truncationNote}`;
-  return {
-    headerLines: [...descriptionLines, ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns)],
-    body: createHexBody(bytes, row.offset, columns, 'bytes'),
-    format: 'hex',
-  };
+function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string, size: TerminalSize): DetailContent {
+  const { rows, columns } = size;
+  const command = wrapShellCommand(`raft log verify ${quoteShellArg(name)}   # shows what to do`, columns);
+  const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.`, columns, 'bold');
+  const effect = isPreallocated(row) ? [] : wrapField('effect', describeDamageEffect(row), columns);
+  const advice = isPreallocated(row) ? [] : command.map((text) => line(text, 'kind'));
+  const place = [renderField('offset', `${row.offset}`), renderField('size', pluralize(row.length, 'byte'))];
+  // A low pane needs its rows for the dump.
+  const fields = rows < DETAIL_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
+  const headerLines = [...headline, ...fields, ...advice];
+  return { headerLines, dump: createHexBody(bytes, row.offset, columns, 'bytes') };
 }
 
-function describeNeighbours(log: RowLookup, { cursor, indexName }: InspectorState): readonly string[] {
-  const describe = (row: IndexedRow | undefined) => {
-    if (row === undefined) return 'nothing';
-    return row.type === 'entry' ? formatPosition(row, indexName) : row.kind;
-  };
-  return [`before it: ${describe(findRow(log, cursor - 1))}`, `after it: ${describe(findRow(log, cursor + 1))}`];
+function describeDamageEffect({ fatal, segment }: IndexedDamage): string {
+  // Whether another system can start also depends on its other files, which only `raft log verify` reads.
+  if (segment.format !== undefined) return fatal ? 'Fatal.' : 'Not fatal.';
+  if (!fatal) return 'Not fatal. The node discards these bytes when it starts.';
+  return 'Fatal. On restart, the node resyncs if its peers have a quorum.';
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */
@@ -204,13 +203,9 @@ function colourFieldName(text: string): Line {
   return [span(name, 'kind'), span(text.slice(name.length))];
 }
 
-function formatPosition({ index, term }: IndexedEntry, indexName: IndexName): string {
-  return indexName === 'index' ? `index ${index}, term ${term}` : `${indexName} ${index}`;
-}
-
 function formatTitle(row: IndexedRow, indexName: IndexName): string {
-  if (row.type === 'entry') return formatPosition(row, indexName);
-  return isPreallocated(row) ? 'zeros' : 'damage';
+  if (row.type === 'damage') return isPreallocated(row) ? 'Free space' : `Damage: ${row.kind}`;
+  return indexName === 'index' ? `Entry ${row.index}, term ${row.term}` : `Revision ${row.index}`;
 }
 
 const BYTES_PER_LINE_CHOICES = [32, 16, 8, 4] as const;

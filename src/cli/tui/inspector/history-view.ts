@@ -1,5 +1,4 @@
-// Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
-// Letters in parentheses, such as `(o)`, are keyboard shortcuts.
+// Renders the effect of an entry on its key for the detail pane: a summary, a diff and the neighbouring changes.
 
 import { formatTextPreview, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
@@ -9,67 +8,52 @@ import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
-import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans, wrapToLines } from '../screen/line.ts';
-import { measureText, truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
-import { FIELD_CHARACTERS_MAX } from './describe-entry.ts';
+import { EMPTY_LINE, type Line, line, type Style } from '../screen/line.ts';
+import { FIELD_CHARACTERS_MAX, renderField, wrapField } from './describe-entry.ts';
 import type { EntryEffect, KeyOperation } from './history-loader.ts';
 
 const LOADING_TEXT = 'reading the log…';
+
+/** The summary of a change that only its diff can show. The diff then follows directly. */
+const SEE_DIFF_TEXT = 'changed';
 
 /** The maximum number of lines for the summary of an effect. The diff below it shows the full change. */
 const SUMMARY_LINES_MAX = 3;
 
 const DIFF_CONTEXT_LINES = 2;
 
-export interface EffectLines {
-  /** The summary of the effect, followed by the key's previous and next change. */
-  readonly summaryLines: readonly Line[];
-  readonly diffLines: readonly Line[];
-}
-
 export function renderEntryEffect(
   entryEffect: EntryEffect | undefined,
   columns: number,
   indexName: IndexName,
-): EffectLines {
-  if (entryEffect?.operation === undefined) return { summaryLines: [], diffLines: [] };
+): readonly Line[] {
+  if (entryEffect?.operation === undefined) return [];
   const { operation, history, keyPosition, keyCount } = entryEffect;
-  const keyLabel = `key ${keyPosition} of ${keyCount} (o): ${escapeControlCharacters(operation.key)}`;
-  const keyLabelLines = keyCount === 1 ? [] : [line(keyLabel, 'kind')];
+  const keyText = `${operation.key} (${keyPosition} of ${keyCount}; o shows the next)`;
+  const keyLabelLines = keyCount === 1 ? [] : [renderField('key', keyText, 'kind')];
   switch (history.type) {
     case 'reading':
       // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
-      return { summaryLines: [...keyLabelLines, line(LOADING_TEXT, 'dim'), EMPTY_LINE], diffLines: [] };
-    case 'unavailable': {
-      const reason = wrapToLines(history.reason, columns, 'note');
-      return { summaryLines: [...keyLabelLines, ...reason], diffLines: [] };
-    }
+      return [...keyLabelLines, renderField('effect', LOADING_TEXT, 'dim'), EMPTY_LINE, EMPTY_LINE];
+    case 'unavailable':
+      return [...keyLabelLines, ...wrapField('effect', history.reason, columns, 'note')];
     // The key's history has been loaded.
     case 'changes': {
       const { change } = history;
       const { summary, diff } =
         change === undefined ? { summary: describeNoChange(entryEffect), diff: [] } : describeChange(operation, change);
-      const tookEffect = change !== undefined && change.refusal == null;
-      const wrappedSummary = wrapAndTruncate(summary, columns, SUMMARY_LINES_MAX);
-      const styledSummary = wrappedSummary.map((text) => line(text, tookEffect ? 'plain' : 'note'));
+      const style = change !== undefined && change.refusal == null ? 'plain' : 'note';
+      const summaryLines = wrapField('effect', summary, columns, style, SUMMARY_LINES_MAX);
       // A diff of at most one removed and one added line would only repeat the summary.
-      const isRepetition = diff.length <= 2 && measureText(summary) <= columns && change?.after !== null;
-      return {
-        summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns, indexName)],
-        diffLines: isRepetition ? [] : renderDiffHunks(diff),
-      };
+      const isRepetition = diff.length <= 2 && summaryLines.length === 1 && change?.after !== null;
+      const diffLines = isRepetition ? [] : renderDiffHunks(diff);
+      const neighbours = renderNeighbourChanges(history, indexName);
+      const details = summary === SEE_DIFF_TEXT ? [...diffLines, ...neighbours] : [...neighbours, ...diffLines];
+      return [...keyLabelLines, ...summaryLines, ...details];
     }
     default:
       return assertNever(history, 'answer');
   }
-}
-
-export function wrapAndTruncate(text: string, columns: number, linesMax: number): readonly string[] {
-  const lines = wrapParagraph(text, columns);
-  if (lines.length <= linesMax) return lines;
-  const last = lines[linesMax - 1] ?? '';
-  return [...lines.slice(0, linesMax - 1), `${truncateToWidth(last, columns - 1)}…`];
 }
 
 function describeEffect(change: KeyChange): string {
@@ -82,34 +66,34 @@ function describeEffect(change: KeyChange): string {
 
 const NO_CHANGE_REASONS = new Map([
   ['delete', 'the key did not exist'],
-  ['txn', 'the transaction was refused, or had nothing to delete'],
+  ['txn', 'the transaction failed, or had nothing to delete'],
 ]);
 
 /** Describes why an entry did not change its key, as far as that is clear without the state. */
 function describeNoChange({ operation, mayBeRetry }: EntryEffect): string {
   const { op = '' } = operation ?? {};
   const reason = op.endsWith('cas') ? 'its condition was false' : (NO_CHANGE_REASONS.get(op) ?? '');
-  const reasons = [reason, mayBeRetry ? 'it repeats an earlier command' : ''].filter((each) => each !== '');
+  const reasons = [reason, mayBeRetry ? 'it was a retry' : ''].filter((each) => each !== '');
   return ['not changed', ...(reasons.length === 0 ? [] : [reasons.join(', or ')])].join(': ');
 }
 
 function renderNeighbourChanges(
   { change, previous, next, resumedAt: resumedAtIndex, isReading }: KeyChangeContext,
-  columns: number,
   indexName: IndexName,
 ): readonly Line[] {
   const noEarlierText =
     resumedAtIndex === undefined
-      ? 'no earlier change in the log'
+      ? 'none in this log'
       : `unknown before ${indexName} ${resumedAtIndex}: entries are missing`;
-  const describeNeighbour = (name: string, other: KeyChange | undefined, textIfNone: string, direction: string) => {
-    if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : textIfNone;
+  const describeNeighbour = (other: KeyChange | undefined, textIfNone: string, direction: string) => {
+    if (other === undefined) return isReading ? LOADING_TEXT : textIfNone;
     const interval = change === undefined ? undefined : formatTimeBetween(change, other);
-    return `${name}: ${indexName} ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
+    return `${indexName} ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
   };
-  const previousText = describeNeighbour('previous change (C)', previous, noEarlierText, 'before');
-  const nextText = describeNeighbour('next (c)', next, 'no later change', 'after');
-  return wrapSpans([span(previousText, 'dim'), span(nextText, 'dim')], columns);
+  return [
+    renderField('previous', describeNeighbour(previous, noEarlierText, 'earlier')),
+    renderField('next', describeNeighbour(next, 'none', 'later')),
+  ];
 }
 
 /**
@@ -133,7 +117,7 @@ function describeChange(operation: KeyOperation, change: KeyChange) {
   const diff = computeValueDiff(change);
   // Two values of several lines each are easier to compare in the diff alone.
   const isLeftToDiff = diff.length > 2 && change.change === undefined && change.after !== null;
-  const summary = isLeftToDiff ? 'changed' : formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX);
+  const summary = isLeftToDiff ? SEE_DIFF_TEXT : formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX);
   const description = { summary, diff };
   descriptions.set(operation, description);
   return description;

@@ -322,7 +322,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
     return {
       ...state,
       pendingKeys: digits,
-      message: `${digits}: G goes to this ${state.indexName}, % to this part of the log`,
+      message: `${digits}: G goes to this ${state.indexName}, % to this percentage`,
     };
   }
   if (pendingKeys === '') {
@@ -341,7 +341,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
 /** Marks the selected row. `m` sets the unnamed mark (`name` is empty), and a letter after `m` names that mark. */
 function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
-  if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
+  if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. Type a letter to name the mark." };
   marks.delete('');
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }

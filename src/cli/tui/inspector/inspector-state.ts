@@ -180,15 +180,16 @@ export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progre
   return progress === undefined && (filter?.scannedFraction === undefined || filter.isStopped);
 }
 
-type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView' | 'indexName'>;
+type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
 /** The space for text inside each panel. The reducer needs it to scroll, and the reader to load only visible rows. */
 export interface InspectorLayout {
   readonly listRows: number;
   readonly listColumns: number;
+  /** On a wide screen, this includes the rows of the members and the terms. */
   readonly detailRows: number;
   readonly detailColumns: number;
-  /** The panel beside or below the detail. It shows the state or, on a wide screen, the terms. */
+  /** The panel beside or below the detail. It shows the state. */
   readonly side: TerminalSize;
   /** Whether the detail is to the right of the list, and not below it. */
   readonly isWide: boolean;
@@ -208,16 +209,15 @@ const SIDE_FRACTION = { wide: 0.33, narrow: 0.42 };
 /** On a narrower screen, the state replaces the detail. */
 const STATE_BESIDE_COLUMNS_MIN = 80;
 
-export function computeInspectorLayout({ size, pane: chosenPane, stateView, indexName }: LayoutState): InspectorLayout {
+export function computeInspectorLayout({ size, pane: chosenPane, stateView }: LayoutState): InspectorLayout {
   const pane = chosenPane === 'split' && size.rows < SPLIT_ROWS_MIN ? 'list' : chosenPane;
   const { rows, columns } = measurePage(size);
   const isWide = pane === 'split' && size.columns >= WIDE_COLUMNS_MIN;
   if (isWide) {
     const detailColumns = Math.floor(columns * SIDE_FRACTION.wide);
-    const side = { rows: Math.floor(rows / (stateView === undefined ? 3 : 2)), columns: detailColumns };
+    const side = { rows: Math.floor(rows / 2), columns: detailColumns };
     const listColumns = columns - detailColumns - PANEL_FRAME.columns;
-    // A list of revisions has no terms.
-    const detailRows = stateView === undefined && indexName !== 'index' ? rows : rows - side.rows - PANEL_FRAME.rows;
+    const detailRows = stateView === undefined ? rows : rows - side.rows - PANEL_FRAME.rows;
     return { pane, isWide, listRows: rows - 1, listColumns, detailRows, detailColumns, side };
   }
   const detailRows = { list: 0, split: Math.floor(rows * SIDE_FRACTION.narrow) - PANEL_FRAME.rows, detail: rows }[pane];

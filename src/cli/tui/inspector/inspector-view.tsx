@@ -2,16 +2,18 @@
 
 import { Box } from 'ink';
 import type { ReactElement } from 'react';
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
+import type { IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
+import { isPreallocated } from '../../../logfmt/damage.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
 import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
 import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
-import { renderDetailPane } from './detail-view.ts';
+import { renderNamedMembers } from './describe-entry.ts';
+import { type DetailPane, renderDetailPane } from './detail-view.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
@@ -28,37 +30,35 @@ import { renderKvPane } from './state-view.ts';
 
 type PanelContent = Parameters<typeof Panel>[0];
 
+/** The largest share of a wide screen's height that the members take, and likewise the terms. */
+const OVERVIEW_FRACTION = 0.16;
+
+const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('INDEX ', 'index'), span('SIZE', 'size')];
+
 /** Everything on the screen as plain data, so that an unchanged screen is recognized and not laid out again. */
 export interface InspectorView {
   readonly size: TerminalSize;
   readonly helpTop: number | undefined;
   readonly isWide: boolean;
   readonly list: PanelContent | undefined;
-  readonly detail: PanelContent | undefined;
-  readonly side: PanelContent | undefined;
+  /** The detail, and the panels beside or below it. */
+  readonly details: readonly PanelContent[];
   readonly status: Line;
   readonly statusRight: Line;
 }
 
-export function renderInspectorScreen({
-  size,
-  helpTop,
-  isWide,
-  list,
-  detail,
-  side,
-  ...bar
-}: InspectorView): ReactElement {
+export function renderInspectorScreen({ size, helpTop, isWide, list, details, ...bar }: InspectorView): ReactElement {
   if (helpTop !== undefined)
     return <Page title={line('Keys', 'bold')} page={buildInspectorHelp(size)} size={size} top={helpTop} />;
   return (
     <Screen size={size} {...bar}>
       <Box flexGrow={1} flexDirection={isWide ? 'row' : 'column'}>
         {list && <Panel {...list} />}
-        {(detail ?? side) && (
+        {details.length > 0 && (
           <Box flexGrow={1} flexDirection={isWide ? 'column' : 'row'}>
-            {detail && <Panel {...detail} />}
-            {side && <Panel {...side} />}
+            {details.map((panel) => (
+              <Panel key={panel.title[0]?.text} {...panel} />
+            ))}
           </Box>
         )}
       </Box>
@@ -69,44 +69,69 @@ export function renderInspectorScreen({
 export function buildInspectorView(state: InspectorState, data: InspectorData): InspectorView {
   const { size, helpTop, cursor } = state;
   const { pane, isWide, side } = computeInspectorLayout(state);
-  const { detail, kvPane } = renderPanes(state, data);
-  const hasTerms = isWide && state.indexName === 'index';
-  const sidePane = kvPane ?? (hasTerms ? { title: 'Terms', lines: renderTerms(data.log, cursor, side) } : undefined);
+  const { detail, kvPane, overviews = [] } = renderPanes(state, data);
   const sideSize = isWide ? { height: side.rows + PANEL_FRAME.rows } : { width: side.columns + PANEL_FRAME.columns };
-  const row = findRow(data.log, cursor);
-  return {
-    size,
-    helpTop,
-    isWide,
-    list: pane === 'detail' ? undefined : buildListPanel(state, data),
-    detail: detail && {
-      title: line(detail.title, 'bold'),
-      titleRight: line(detail.lineCount > detail.lines.length ? `J K scroll ${detail.lineCount} lines` : '', 'dim'),
-      footer: line(detail.location ?? '', 'dim'),
-      tone: row?.type === 'damage' && row.fatal ? 'fatal' : 'dim',
-      children: detail.lines,
-    },
-    side: sidePane && { title: line(sidePane.title, 'bold'), children: sidePane.lines, ...sideSize },
-    ...renderStatusBar(state),
-  };
+  const sides = kvPane ? [{ title: line(kvPane.title, 'bold'), children: kvPane.lines, ...sideSize }] : overviews;
+  const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor)) : []), ...sides];
+  const list = pane === 'detail' ? undefined : buildListPanel(state, data);
+  return { size, helpTop, isWide, list, details, ...renderStatusBar(state) };
 }
 
 function renderPanes(state: InspectorState, data: InspectorData) {
-  const { pane, isWide, detailRows: rows, detailColumns: columns, side } = computeInspectorLayout(state);
+  const { pane, isWide, detailRows, detailColumns: columns, side } = computeInspectorLayout(state);
   if (pane === 'list') return {};
+  const canSplit = isWide && state.stateView === undefined && data.isFirstFrame !== true;
+  const overviews = canSplit && state.indexName === 'index' ? buildOverviews(state, data.log) : [];
+  const rows = overviews.reduce((free, { height }) => free - height, detailRows);
   return {
-    detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns }),
+    detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns, canSplit }),
     kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop, isBelowDetail: isWide }),
+    overviews,
   };
+}
+
+function buildDetailPanels(detail: DetailPane, row: IndexedRow | undefined): readonly PanelContent[] {
+  const { title, lines, lineCount, location = '', dump } = detail;
+  const tone = row?.type === 'damage' && !isPreallocated(row) ? (row.fatal ? 'fatal' : 'note') : 'dim';
+  const panel = { title: line(title, tone === 'dim' ? 'bold' : tone), tone, children: lines } as const;
+  const footer = line(location, 'dim');
+  const isFrame = row?.type === 'entry' && row.segment.format === undefined;
+  const scrollHint = line(lineCount > lines.length ? `J K scroll ${lineCount} lines` : '', 'dim');
+  if (dump === undefined) return [{ ...panel, footer, titleRight: scrollHint }];
+  return [
+    { ...panel, height: lines.length + PANEL_FRAME.rows },
+    { title: line('Bytes', 'bold'), titleRight: isFrame ? FRAME_LEGEND : [], footer, children: dump },
+  ];
+}
+
+/** Builds the panels of the members at the selected row and of the terms, each as high as its content. */
+function buildOverviews(state: InspectorState, log: RowLookup) {
+  const { detailRows, detailColumns: columns } = computeInspectorLayout(state);
+  const rows = Math.floor(detailRows * OVERVIEW_FRACTION);
+  const row = [findRow(log, state.cursor), findRow(log, state.cursor - 1)].find((each) => each?.type === 'entry');
+  const { index = 0, configuration } = (row && log.members.findChange(row.index)) ?? {};
+  const members = configuration === undefined ? [] : [...renderNamedMembers(configuration, log.members)];
+  if (members.length > rows) members.splice(rows - 1, Infinity, line(`and ${members.length - rows + 1} more`, 'dim'));
+  const since = line(index === 0 ? 'since bootstrap' : `since index ${index}`, 'dim');
+  return [
+    { title: line('Members', 'bold'), titleRight: since, children: members },
+    { title: line('Terms', 'bold'), children: renderTerms(log, state.cursor, { rows, columns }) },
+  ]
+    .filter(({ children }) => children.length > 0)
+    .map((panel) => ({ ...panel, height: panel.children.length + PANEL_FRAME.rows }));
 }
 
 /** Measures the screen for `reduceInspector`, which needs the scroll limits and the format of the detail. */
 export function measureScreen(state: InspectorState, data: InspectorData): ScreenMetrics {
-  const { detailRows, side } = computeInspectorLayout(state);
+  const { side } = computeInspectorLayout(state);
   const { detail, kvPane } = renderPanes(state, data);
   const entries = data.rowContents.filter((content) => content.type === 'entry');
   return {
-    detailTopMax: Math.max(0, (detail?.lineCount ?? 0) - detailRows, (kvPane?.lineCount ?? 0) - side.rows),
+    detailTopMax: Math.max(
+      0,
+      (detail?.lineCount ?? 0) - (detail?.lines.length ?? 0),
+      (kvPane?.lineCount ?? 0) - side.rows,
+    ),
     detailFormat: detail?.format ?? state.chosenFormat ?? 'text',
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
     hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(({ timeMs }) => timeMs !== undefined),
@@ -114,7 +139,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
 }
 
 export function buildInspectorHelp(size: TerminalSize): PageText {
-  return buildHelpPage(INSPECTOR_KEY_HELP, [line('map: █ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
+  return buildHelpPage(INSPECTOR_KEY_HELP, [line('Map: █ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {
@@ -124,7 +149,7 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
   const damage =
     log.damageCount === 0
       ? span(`no damage${soFar}`, 'healthy')
-      : span(`${formatCountWithNoun(log.damageCount, 'damage', 'damages')}${soFar}`, 'fatal');
+      : span(`${formatCountWithNoun(log.damageCount, 'damaged range')}${soFar}`, 'fatal');
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
   return {
     title: [span(name, 'bold'), ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'))],
@@ -154,37 +179,20 @@ function renderStatusBar(state: InspectorState): Pick<InspectorView, 'status' | 
   return { status: readError === undefined ? renderKeyBar(state, room) : line(readError, 'fatal'), statusRight };
 }
 
-/** Lists as many keys as fit. Help and quit are the last to go. */
+/** Lists as many keys as fit, in the style of `raft top`. */
 function renderKeyBar({ screenMetrics }: InspectorState, columns: number): Line {
   const formatKey = `x ${screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'}`;
-  const keys = [
-    'Enter view',
-    '/ search',
-    formatKey,
-    'e damage',
-    's state',
-    '& filter',
-    ': go to',
-    'c next change',
-    'f follow',
-    'y copy',
-  ];
-  const lastKeys = ['? help', 'q quit'];
-  while (keys.length > 0 && ` ${[...keys, ...lastKeys].join('  ')} `.length > columns) keys.pop();
-  return [...keys, ...lastKeys].flatMap((hint) => {
-    const [key, ...words] = hint.split(' ');
-    return [span(` ${key} `, 'kind'), span(`${words.join(' ')} `, 'dim')];
+  const keys = ['? help', 'q quit', 'Enter view', '/ search', formatKey, 'e damage', 's state', '& filter'];
+  keys.push(': go to', 'c next change', 'C previous change', 'f follow', 'y copy');
+  while (keys.length > 2 && keys.join('  ').length > columns) keys.pop();
+  return keys.flatMap((hint, i) => {
+    const [key = '', ...words] = hint.split(' ');
+    return [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${words.join(' ')}`)];
   });
 }
 
-function listActivities({
-  progress,
-  search,
-  filter,
-  isFollowing,
-  pendingJump,
-  indexName,
-}: InspectorState): readonly string[] {
+function listActivities(state: InspectorState): readonly string[] {
+  const { progress, search, filter, isFollowing, pendingJump, indexName } = state;
   const target = typeof pendingJump === 'bigint' ? `${indexName} ${pendingJump}` : `the ${pendingJump}`;
   return [
     search === undefined ? '' : describeSearch(search),

@@ -11,7 +11,7 @@ import type {
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
-import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
+import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { highlightMatches } from './highlight.ts';
@@ -105,7 +105,7 @@ export function renderEntryList(
     const widestText = column.formatWidest?.(extent) ?? '';
     return Math.max(column.widthMin, column.title.length, ...[widestText, ...texts].map(({ length }) => length));
   });
-  const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'bold'));
+  const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'dim'));
   const previews = highlightMatches(
     visibleRows.map(({ row, content }) =>
       dropLeadingColumns(row.type === 'entry' ? renderPreview(row, content) : [], state.commandScrollColumns),
@@ -125,23 +125,20 @@ export function renderEntryList(
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
     const text = fitLine([marker, ...cells, ...(previews[position] ?? [])], listColumns - 2);
-    const selectedStyle = (row.type === 'damage' && DAMAGE_BADGES[renderDamage(row).style]) || 'selected';
+    const selectedStyle = (row.type === 'damage' && DAMAGE_BADGES[getDamageStyle(row)]) || 'selected';
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
-  return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
+  return [[span(' '), ...heading, span(formatCommandTitle(state), 'dim')], ...lines];
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
   return commandScrollColumns === 0 ? 'entry' : `entry from column ${commandScrollColumns + 1} (←)`;
 }
 
-/** Renders a one-line description of damage. Preallocated zeros are not shown as a warning. */
-export function renderDamage(damage: IndexedDamage): Span {
-  const { kind, detail, length, fatal } = damage;
-  const consequence = fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const description = `${kind}: ${detail} (${pluralize(length, 'byte')}; ${consequence})`;
-  return isPreallocated(damage) ? span(description, 'dim') : span(`!! ${description}`, fatal ? 'fatal' : 'note');
+/** Preallocated zeros are not shown as a warning. */
+export function getDamageStyle(damage: IndexedDamage): Style {
+  return isPreallocated(damage) ? 'dim' : damage.fatal ? 'fatal' : 'note';
 }
 
 /** Like `pluralize`, but with thousands separators. */
@@ -159,8 +156,13 @@ export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
 }
 
 function renderDamageCells(row: IndexedDamage, widths: readonly number[], columns: readonly Column[]): readonly Span[] {
-  const offset = columns[0] === OFFSET_COLUMN ? padCell(String(row.offset), OFFSET_COLUMN, widths[0] ?? 0) : '';
-  return [span(offset + COLUMN_GAP, 'dim'), renderDamage(row)];
+  const style = getDamageStyle(row);
+  const cells = columns.map((column, i) => {
+    const isMarked = column.format === INDEX_COLUMN.format && style !== 'dim';
+    const text = isMarked ? '!!' : column.format(row, undefined);
+    return span(padCell(text, column, widths[i] ?? 0) + COLUMN_GAP, isMarked ? style : column.style);
+  });
+  return [...cells, span(row.detail, style)];
 }
 
 function renderPreview(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {
@@ -176,7 +178,7 @@ function renderPreview(row: IndexedEntry, content: RowContent | undefined): read
 const VERB_STYLES: readonly (readonly [verb: RegExp, style: Style])[] = [
   [/^(?:put|cas|set)(?= )/, 'added'],
   [/^delete(?= )/, 'removed'],
-  [/^(?:(?:ask for|try) lock|lock|unlock|grant|release|revoke|expire)(?= )/, 'kind'],
+  [/^(?:stop reservation|lock|unlock|grant|release|revoke|expire)(?= )/, 'kind'],
 ];
 
 function colourVerb(text: string): Line {

@@ -1,7 +1,8 @@
 // Renders overviews of the whole log: the bar beside the inspector's list, and the table of terms.
 
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
-import { type Line, type Span, span, type TerminalSize } from '../screen/line.ts';
+import { groupDigits } from '../../../lib/text/format.ts';
+import { type Line, line, type Span, span, type TerminalSize } from '../screen/line.ts';
 
 /** Renders one cell for each `height`th of the log. The line changes its weight at each new term. */
 export function renderMinimap(log: RowLookup, cursor: number, height: number): readonly Span[] {
@@ -20,27 +21,32 @@ export function renderMinimap(log: RowLookup, cursor: number, height: number): r
   });
 }
 
-/** Renders the terms around the selected row, each with its first index and a bar for its number of rows. */
+/** Renders a table of the terms around the selected row. Its height does not depend on the selected row. */
 export function renderTerms(log: RowLookup, cursor: number, { rows, columns }: TerminalSize): readonly Line[] {
+  const countMax = rows - 1;
   let from = Math.min(cursor + 1, log.rowCount);
-  for (let i = 0; i < rows / 2 && from > 0; i++) from = log.findPreviousTermChange(from) ?? 0;
-  const terms = [];
-  while (from < log.rowCount && terms.length < rows) {
+  for (let i = 0; i < countMax && from > 0; i++) from = log.findPreviousTermChange(from) ?? 0;
+  const nearby = [];
+  while (from < log.rowCount && nearby.length < 2 * countMax) {
     const to = log.findNextTermChange(from) ?? log.rowCount;
     const row = log.getRow(from);
-    if (row.type === 'entry') terms.push({ from, to, label: `term ${row.term} from index ${row.index}` });
+    if (row.type === 'entry') nearby.push({ from, to, cells: [`${row.term}`, `${row.index}`, groupDigits(to - from)] });
     from = to;
   }
-  const labelWidth = Math.max(...terms.map(({ label }) => label.length)) + 2;
-  const countMax = Math.max(...terms.map(({ from, to }) => to - from));
-  const barWidth = Math.max(1, columns - labelWidth - `>  ${countMax} damaged`.length);
-  return terms.map(({ from, to, label }) => {
+  const centredStart = nearby.findIndex(({ to }) => cursor < to) - Math.floor(countMax / 2);
+  const terms = nearby.slice(Math.max(0, Math.min(centredStart, nearby.length - countMax))).slice(0, countMax);
+  const headings = ['term', 'first index', 'rows'];
+  const widths = headings.map(({ length }, i) => Math.max(length, ...terms.map(({ cells }) => cells[i]?.length ?? 0)));
+  const formatCells = (cells: readonly string[]) => cells.map((text, i) => text.padStart(widths[i] ?? 0)).join('  ');
+  const barWidth = Math.max(1, columns - `> ${formatCells(headings)}   damaged`.length);
+  const rowCountMax = Math.max(...terms.map(({ from, to }) => to - from));
+  const lines = terms.map(({ from, to, cells }) => {
     const isSelected = cursor >= from && cursor < to;
     return [
-      span(`${isSelected ? '>' : ' '} ${label.padEnd(labelWidth)}`, isSelected ? 'bold' : 'plain'),
-      span('■'.repeat(Math.ceil((barWidth * (to - from)) / countMax)), isSelected ? 'term' : 'dim'),
-      span(` ${to - from}`),
+      span(`${isSelected ? '>' : ' '} ${formatCells(cells)}  `, isSelected ? 'bold' : 'plain'),
+      span('■'.repeat(Math.ceil((barWidth * (to - from)) / rowCountMax)), isSelected ? 'term' : 'dim'),
       span(log.hasDamage(from, to) ? ' damaged' : '', 'fatal'),
     ];
   });
+  return lines.length === 0 ? [] : [line(`  ${formatCells(headings)}`, 'dim'), ...lines];
 }

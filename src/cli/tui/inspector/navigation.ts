@@ -12,7 +12,7 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
   if (state.filter !== undefined)
     return {
       ...state,
-      message: `${state.indexName === 'index' ? 'Index' : 'Revision'} ${index} does not match. & and Enter list all rows.`,
+      message: `${state.indexName === 'index' ? 'Index' : 'Revision'} ${index} is filtered out. Press & and Enter to show all rows.`,
     };
   if (nearest === undefined) return { ...state, message: 'The log is empty.' };
   const lastIndex = findLastIndex(log);
@@ -21,7 +21,7 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
       ? ` The last one is ${lastIndex}.`
       : index === 0n && state.indexName === 'index'
         ? ' The first one is 1.'
-        : ' It would be here.';
+        : ' This is the nearest row.';
   return {
     ...jumpRememberingOrigin(state, nearest.row, log),
     message: `There is no ${state.indexName} ${index}.${hint}`,

@@ -25,7 +25,7 @@ export class KvStateLoader {
     const { detailRows } = computeInspectorLayout(inspectorState);
     if (inspectorState.stateView === undefined || detailRows === 0) return undefined;
     const row = findRow(this.#rows, inspectorState.cursor);
-    if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
+    if (row === undefined) return { type: 'refused', reason: 'The log has no entries.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
@@ -35,7 +35,7 @@ export class KvStateLoader {
         inspectorState.indexName === 'index'
           ? `raft log state ${log} --at ${row.index}`
           : `raft log state ${log} --revision ${row.index}`;
-      return { type: 'refused', reason: `This pane is only for logs of this program. Use:\n${command}` };
+      return { type: 'refused', reason: `For etcd, Consul, Nomad and Vault, run:\n${command}` };
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
     if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };

@@ -52,7 +52,7 @@ function renderKvContents(
   const countPrefix = changes.length > 1 ? `${changes.length} keys: ` : '';
   const noChangeText =
     // Locks are listed like keys, so `locks.keyCount` is 0 if no lock is held.
-    locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
+    locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key or lock.';
   const summary =
     changeDescriptions.length === 0
       ? wrapToLines(noChangeText, columns, 'dim')
@@ -98,7 +98,7 @@ function describeKeyChange({ key, before, after }: ReplayedChange): string {
   const quote = (text: string) => JSON.stringify(text);
   if (after === null) return escapeControlCharacters(`removed ${quote(key)}, which was ${quoteValue(before ?? '')}`);
   if (before === null) return escapeControlCharacters(`new ${quote(key)} = ${quoteValue(after)}`);
-  return escapeControlCharacters(`${quote(key)} was ${quoteValue(before)}, is ${quoteValue(after)}`);
+  return escapeControlCharacters(`${quote(key)}: ${quoteValue(before)} -> ${quoteValue(after)}`);
 }
 
 function renderMessagePane(title: string, text: string, columns: number): KvPane {

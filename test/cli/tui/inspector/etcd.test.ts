@@ -14,8 +14,8 @@ async function show(location: LogLocation, keys: string): Promise<string> {
 
 it('numbers the rows of a backup by revision', async () => {
   const frame = await show(locateRevisions(fixturePath('etcd/backup.db'), 'backup.db'), '23Gs');
-  expect(frame).toContain('╭ revision 23 ─');
-  expect(frame).toContain('previous change (C): revision 22');
+  expect(frame).toContain('╭ Revision 23 ─');
+  expect(frame).toContain('previous  revision 22');
   expect(frame).toContain('raft log state node.log --revision');
   expect(frame).not.toMatch(/index|term/);
 });

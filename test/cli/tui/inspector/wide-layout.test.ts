@@ -1,0 +1,46 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { encodeFrames } from '../../../../src/logfmt/frame.ts';
+import { type Content, entriesOf } from '../../../inspect/entries.ts';
+import { TempDir } from '../../../inspect/temp-dir.ts';
+import { fixturePath } from '../../../logfmt/logs.ts';
+import { Inspected } from '../inspected.ts';
+
+async function showFile(path: string, keys: string, rows = 50): Promise<string> {
+  const inspector = await Inspected.open(path, { columns: 160, rows });
+  onTestFinished(() => inspector.close());
+  await inspector.press(keys);
+  return inspector.frame;
+}
+
+async function show(entries: readonly (readonly [number, Content])[], keys: string, rows?: number): Promise<string> {
+  await using dir = await TempDir.make();
+  return await showFile(await dir.write('log', encodeFrames(entriesOf(entries))), keys, rows);
+}
+
+it('shows the members at the selected entry, and its bytes in the spare rows', async () => {
+  const entries = [
+    [1, { voters: ['1', '2'] }],
+    [1, 'put a b'],
+    [1, { voters: ['1', '2', '3'] }],
+  ] as const;
+  const frame = await show(entries, '2G');
+  expect(frame).toMatch(/╭ Bytes [\s\S]*put a b[\s\S]*╭ Members ─+ since index 1 /);
+  expect(frame.match(/│ voter +\d/g)).toHaveLength(2);
+});
+
+it('gives the rows of the bytes to a long value', async () => {
+  const frame = await show([[1, `put a ${JSON.stringify(Array.from({ length: 99 }, (_, i) => i))}`]], '');
+  expect(frame).toContain('J K scroll');
+  expect(frame).not.toContain('╭ Bytes');
+});
+
+it.each([16, 50])('keeps the selected term in view on %d rows', async (rows) => {
+  const entries = Array.from({ length: 30 }, (_, i) => [i + 1, 'put a b'] as const);
+  for (const term of [1, 15, 30])
+    expect(await show(entries, `${term}G`, rows)).toMatch(new RegExp(`> +${term} +${term} +1 +■`));
+});
+
+it('shows all bytes of damage below what it means', async () => {
+  const frame = await showFile(fixturePath('damaged-log/bitflip-command.log'), 'e');
+  expect(frame).toMatch(/Entry 202 has a bad checksum\.[\s\S]*effect +Fatal[\s\S]*╭ Bytes [\s\S]*000046c8/);
+});
