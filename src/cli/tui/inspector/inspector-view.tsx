@@ -80,7 +80,7 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
 function renderPanes(state: InspectorState, data: InspectorData) {
   const { pane, isWide, detailRows, detailColumns: columns, side } = computeInspectorLayout(state);
   if (pane === 'list') return {};
-  const canSplit = isWide && state.stateView === undefined && data.isFirstFrame !== true;
+  const canSplit = isWide && state.stateView === undefined;
   const overviews = canSplit && state.indexName === 'index' ? buildOverviews(state, data.log) : [];
   const rows = overviews.reduce((free, { height }) => free - height, detailRows);
   return {

@@ -139,7 +139,6 @@ class Inspector {
       log,
       name,
       selectionLabel,
-      isFirstFrame: this.#drawnView === undefined,
       kvState: this.#kvStateLoader.getKvState(unfilteredState),
       entryEffect: this.#effectLoader.getEffect(unfilteredState, this.#screenContent.bytes),
     };
@@ -218,7 +217,6 @@ class Inspector {
     const view = buildInspectorView(this.#state, data);
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
-    if (data.isFirstFrame) this.#drawTimer = setTimeout(() => this.#redraw());
   }
 
   /** Starts the search that the state requests, and cancels the previous one. */

@@ -56,8 +56,6 @@ export interface InspectorData extends ScreenContent {
   readonly kvState: StateLookupResult | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
-  /** The first frame leaves out the smaller panels, so that it appears sooner. */
-  readonly isFirstFrame?: boolean;
   /** The name of the log, for the title. */
   readonly name: string;
   /** A description of the command-line flags that select entries; undefined if there are none. */
