@@ -89,11 +89,16 @@ function describeServiceEvent(event: ServiceEvent, getName: (id: string) => stri
       if (event.role === 'pre-candidate') return 'lost contact with the leader';
       return event.previous === 'leader' ? `stepped down: ${event.reason}` : undefined;
     case 'configuration': {
-      const voters = event.voters.map(getName).join(', ');
-      const learners = event.learners.length === 0 ? '' : `; learners ${event.learners.map(getName).join(', ')}`;
+      const formatNames = (ids: readonly string[]) =>
+        ids
+          .map(getName)
+          .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+          .join(', ');
+      const voters = formatNames(event.voters);
+      const learners = event.learners.length === 0 ? '' : `; learners ${formatNames(event.learners)}`;
       return event.oldVoters === null
         ? `members are now ${voters}${learners}`
-        : `members are changing from ${event.oldVoters.map(getName).join(', ')} to ${voters}${learners}`;
+        : `members are changing from ${formatNames(event.oldVoters)} to ${voters}${learners}`;
     }
     case 'caughtUp':
       return 'recovered its lost entries';
