@@ -1,5 +1,6 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
@@ -234,5 +235,31 @@ describe('the story of a recording', () => {
     expect(unknown).toMatch(
       /^As far as is known, writes were always possible\. For 9\.0 s, write availability is unknown\./,
     );
+  });
+});
+
+describe('a real recording of a killed, a paused and an isolated leader', () => {
+  async function readThreeFaults() {
+    const path = join(temporaryDirectory(), 'recording');
+    const fixture = join(import.meta.dirname, '../../fixtures/recording/three-faults.ndjson.gz');
+    writeFileSync(path, gunzipSync(readFileSync(fixture)));
+    const { header, overviews } = await readRecording(path);
+    return { overviews, ...buildRecordedTimeline(header.intervalMs, overviews) };
+  }
+
+  it('counts the time until the isolated leader was replaced', async () => {
+    const { lanes, overviews } = await readThreeFaults();
+
+    expect(buildNarrative(lanes, overviews)[3]?.text).toMatch(
+      /^node1 and node3 \(the leader\) were cut off .* Writes were impossible for 0\.3 s, until node4 took over\.$/,
+    );
+  });
+
+  it('shows the followers without contact only once the killed leader is down', async () => {
+    const { lanes } = await readThreeFaults();
+    const findStartMs = (name: string, phase: string) =>
+      lanes.find((lane) => lane.name === name)?.periods.find((period) => period.phase === phase)?.fromMs ?? Number.NaN;
+
+    expect(findStartMs('node2', 'no-contact') - findStartMs('node3', 'down')).toBe(0);
   });
 });
