@@ -1,8 +1,7 @@
 /**
- * How long the full-screen `raft log inspect` takes on a log of 7 million commands of 128 bytes (about 1 GB): to its first
- * rows, to the whole index, and, once that is there, from a key to what it draws. Measured from outside, in a terminal of
- * 120x40; the emulator that reads the screen shares the machine. The log is written to a directory of its own below
- * `DIR`, or below the one for temporary files, and removed.
+ * Measures the full-screen `raft log inspect` on a log of 7 million 128-byte commands (about 1 GB): the time to its
+ * first rows, to the complete index, and from a key press to the new frame. It runs in a 120x40 terminal emulator on the
+ * same machine. The log is a temporary file under `DIR`, or under the system's temporary directory.
  *
  * With `ETCD`, it measures that data directory instead: 100 puts of 1 MB each to a few keys of a new etcd.
  *
@@ -47,18 +46,18 @@ async function measure(log: string): Promise<void> {
     note('first rows, from the start', performance.now() - begunMs);
     await timed('first row down', terminal, 'j', />.* put "key2" /);
     await terminal.shows(/indexing [1-9]/);
-    await timed('one row down while it indexes', terminal, 'j', />.* put "key3" /);
-    await timed('one page down while it indexes', terminal, ' ', />.* put "key20" /);
-    await timed('ten rows down while it indexes', terminal, 'jjjjjjjjjj', />.* put "key30" /);
-    if (!terminal.text.includes('so far')) throw new Error('The index was whole before the keys came.');
+    await timed('one row down while indexing', terminal, 'j', />.* put "key3" /);
+    await timed('one page down while indexing', terminal, ' ', />.* put "key23" /);
+    await timed('ten rows down while indexing', terminal, 'jjjjjjjjjj', />.* put "key33" /);
+    if (!terminal.text.includes('so far')) throw new Error('Indexing finished before the keys were pressed.');
     await terminal.shows((text) => !text.includes('so far'));
-    note('whole index, from the start', performance.now() - begunMs);
+    note('complete index, from the start', performance.now() - begunMs);
     await timed('jump to the end (G)', terminal, 'G', at(entries));
     await timed('jump to an index (:)', terminal, `:${middle - 1000}\r`, at(middle - 1000));
-    await timed('next damage (e)', terminal, 'e', />.*!! checksum-mismatch/);
-    await timed('next change of the term (t)', terminal, 't', at(4_000_000));
+    await timed('next damage (e)', terminal, 'e', />.*!!.* has a bad checksum/);
+    await timed('next term (t)', terminal, 't', at(4_000_000));
     await timed('one row down (j)', terminal, 'j', at(4_000_001));
-    await timed('one page down', terminal, ' ', at(4_000_018));
+    await timed('one page down', terminal, ' ', at(4_000_021));
     terminal.type('q');
     await terminal.left();
   } finally {
@@ -69,7 +68,7 @@ async function measure(log: string): Promise<void> {
 async function measureLargeValues(log: string): Promise<void> {
   const terminal = new PtyTerminal(['log', 'inspect', log], { columns: 120, rows: 40 });
   const withEffect = (index: number) =>
-    new RegExp(`>.* ${index} .* put "[\\s\\S]*╭ index ${index},[\\s\\S]*next \\(c\\): index`);
+    new RegExp(`>.* ${index} .* put "[\\s\\S]*╭ Entry ${index},[\\s\\S]*next +index`);
   try {
     await timed('open, until all is indexed', terminal, '', /put "[\s\S]*row 1 of \d{3}/);
     await timed('jump to an index (:)', terminal, ':20\r', withEffect(20));
@@ -81,9 +80,9 @@ async function measureLargeValues(log: string): Promise<void> {
   }
 }
 
-/** The row that one is at, with what was read of it. */
+/** Matches the selected row once its command has been read. */
 function at(index: number): RegExp {
-  return new RegExp(`>.* ${index} .* put "key`);
+  return new RegExp(`> *${index} .* put "key`);
 }
 
 async function timed(what: string, terminal: PtyTerminal, keys: string, wanted: RegExp): Promise<void> {

@@ -32,7 +32,7 @@ await withCluster(3, ({ dir }) => {
   for (const { name, limit } of subjects) {
     const ms = median(times.get(name) ?? []);
     const ratio = ms / bareMs;
-    const verdict = limit === undefined ? '' : `${ratio <= limit ? 'within' : 'ABOVE'} the limit of ${limit}`;
+    const verdict = limit === undefined ? '' : `${ratio <= limit ? 'within' : 'ABOVE'} the target of ${limit}`;
     console.log(`${name.padEnd(16)} ${ms.toFixed(0).padStart(5)} ms  ${ratio.toFixed(2).padStart(5)}  ${verdict}`);
   }
 });
