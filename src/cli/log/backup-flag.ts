@@ -9,7 +9,7 @@ import { getReadablePath } from './find-log.ts';
 
 export const backupFlag = {
   backup: Flags.string({
-    description: 'Also read older history from this backup of the same etcd cluster. Repeat it for each file.',
+    description: 'Also read older history from this backup of the same etcd cluster. Can be repeated.',
     helpValue: 'FILE',
     multiple: true,
     // Otherwise the arguments that follow would be read as backups.

@@ -23,7 +23,7 @@ import { requireRedirectedInput } from '../io/binary-streams.ts';
 
 export const logArgument = {
   log: optionalArgument(
-    'A log file (also gzipped or zipped; - for standard input), a data directory (also of etcd, Consul, Nomad or Vault), a cluster directory, or the name of a local node. Default: the local cluster, or on a terminal the server installed on this machine.',
+    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name. Default: the local cluster or, in a terminal, the server installed on this host.',
   ),
 };
 

@@ -35,9 +35,9 @@ export const selectionFlags = {
   to: createIndexFlag('Stop after this index.'),
   since: createTimeFlag('Only entries since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
   until: createTimeFlag('Only entries until this time.', { isEnd: true }),
-  term: uint64Flag({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
+  term: uint64Flag({ description: 'Only entries from this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
-    description: 'Only entries of this kind. Repeat it for several kinds.',
+    description: 'Only entries of this kind. Can be repeated.',
     options: ENTRY_KINDS,
     multiple: true,
     // Otherwise the name of the log would be read as a kind.

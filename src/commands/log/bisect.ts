@@ -28,13 +28,15 @@ import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogBisect extends LogCommand {
-  static override summary = 'Find the entry that first made a condition on the state true.';
+  static override summary = 'Find the first entry after which a condition holds.';
 
   static override description =
-    prose`Replays the log from its first entry. The condition is in the Common Expression Language (CEL). It can use
-state, a map from keys to values, and index, term, kind, op, key and value of the entry; a missing key makes it false.
-With --machine FILE, state is that of the machine, and text replaces key and value. The exit code is 3 if no entry makes
-it true. The command is read-only and works while a node is writing.`;
+    prose`Replays the log, from the first entry or from a snapshot, and tests the condition after each entry. The exit
+code is 3 if it never becomes true. Safe to run on a live node.
+
+The condition is written in the Common Expression Language (CEL). Its variables are "state" (a map of keys to values)
+and the entry's "index", "term", "kind", "op", "key" and "value". Reading a missing key makes the condition false. With
+--machine FILE, "state" is your machine's state, and "text" replaces "key" and "value".`;
 
   static override examples = [
     `<%= config.bin %> <%= command.id %> node1 --when 'state["greeting"] == "hello"'`,

@@ -26,9 +26,9 @@ export class LogBlame extends LogCommand {
   static override summary = 'Show the history of a key or a lock, oldest change first.';
 
   static override description =
-    prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing are left out: a failed
-cas, or a client's retry. In logs of etcd, Consul and Vault, they are listed with the reason. The exit
-code is 3 if the key never changed. The command is read-only and works while a node is writing.`;
+    prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing, such as a failed cas
+or a client's retry, are omitted. For etcd, Consul and Vault, failed writes are listed with the reason. The exit code is
+3 if the key never changed. Safe to run on a live node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -41,7 +41,7 @@ code is 3 if the key never changed. The command is read-only and works while a n
 
   static override flags = {
     'audit-log': Flags.string({
-      description: 'Look up users in this Kubernetes audit log, which may be gzipped. Repeat it for each file.',
+      description: 'Look up users in this Kubernetes audit log, which may be gzipped. Can be repeated.',
       helpValue: 'FILE',
       multiple: true,
       // Otherwise the key and the log would be read as audit logs.

@@ -33,12 +33,14 @@ export class LogDiff extends LogCommand {
   static override summary = 'Compare the logs of a cluster, or the keys of two states.';
 
   static override description =
-    prose`Shows where the logs diverge, which entries each of them has from there, which log is the newest, and the last
-index that is known to be committed. Data directories record what is committed; log files do not. The exit code is 65 if
-the logs conflict, because one of them must be damaged, or if damage leaves nothing to compare. It is 3 if the logs have
-no index in common. The command is read-only and works while nodes are writing. With --keys, it lists the keys that
-differ between two backups, members or points in time (PATH@INDEX, PATH@TIME, or in etcd PATH@rev:N), and the exit code
-is 3 if any does. Members of one cluster are compared at the newest revision that both have.`;
+    prose`Shows where the logs diverge, what each contains after that point, which one is newest, and the last index
+known to be committed. Only data directories record the commit index; log files do not. The exit code is 65 if the logs
+conflict (which means that one is damaged), or if damage leaves nothing to compare. It is 3 if the logs have no index in
+common. Safe to run on live nodes.
+
+With --keys, lists the keys that differ between two backups, members or points in time: PATH@INDEX, PATH@TIME or, for
+etcd, PATH@rev:N. Members of the same cluster are compared at their newest common revision. The exit code is 3 if there
+are differences.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 node3',
@@ -55,7 +57,7 @@ is 3 if any does. Members of one cluster are compared at the newest revision tha
   };
 
   static override flags = {
-    entries: Flags.boolean({ description: 'Show every entry from the first difference on.' }),
+    entries: Flags.boolean({ description: 'Show every entry from the first difference onward.' }),
     keys: Flags.boolean({ description: 'Compare the keys of two states instead.', exclusive: ['entries'] }),
     prefix: Flags.string({
       description: 'Compare only keys with this prefix.',

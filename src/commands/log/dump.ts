@@ -12,10 +12,12 @@ export class LogDump extends LogCommand {
   static override summary = "Print a log's entries and damage as JSON, one object per line.";
 
   static override description =
-    prose`An entry is {"offset","index","term","size","kind","checksum","command","text"}, with the command in base64
-and text null if it is not UTF-8. No-ops and commands in a session also have the "time" of the leader's clock. Damage is
-{"offset","length","problem","detail"}, and is always shown. For a data directory, each also has its "segment". Index
-and term are strings, so that JSON parsers do not round them. The command is read-only and works while a node is writing.`;
+    prose`Each entry has the fields offset, index, term, size, kind, checksum, command and text. "command" is base64,
+and "text" is null if the command is not UTF-8. Index and term are strings, so that JSON parsers do not round them.
+Entries with a timestamp also have "time", from the leader's clock.
+
+Damage is always included, with the fields offset, length, problem and detail. If you pass a data directory, every
+object also names its "segment". Safe to run on a live node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

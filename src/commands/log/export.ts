@@ -24,13 +24,15 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 
 export class LogExport extends LogCommand {
-  static override summary = 'Write a log as NDJSON, CSV or Parquet, or as a log file of peterbourgon/raft.';
+  static override summary = 'Export a log as NDJSON, CSV, Parquet or a peterbourgon/raft log file.';
 
   static override description =
-    prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damage is skipped and
-counted on standard error. --format original writes a log file for peterbourgon/raft. That program treats every entry as
-committed, so only entries that are known to be committed are written; give --committed if there is no data directory
-that records it. The command is read-only and works while a node is writing.`;
+    prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damaged ranges are
+skipped, and counted on standard error. Safe to run on a live node.
+
+--format original writes a log file for peterbourgon/raft. That library treats every entry as committed, so only entries
+known to be committed are written. A log file does not record its commit index, so pass a data directory or
+--committed.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --output log.ndjson',
@@ -48,7 +50,7 @@ that records it. The command is read-only and works while a node is writing.`;
       description: 'Write to this new file instead of standard output (-).',
       helpValue: 'FILE',
     }),
-    committed: createIndexFlag('With --format original: entries up to this index are committed.'),
+    committed: createIndexFlag('With --format original, treat entries up to this index as committed.'),
     ...maskFlag,
     ...selectionFlags,
     ...dirFlags,

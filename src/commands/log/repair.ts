@@ -31,11 +31,12 @@ export class LogRepair extends BaseCommand {
   static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
 
   static override description =
-    prose`Without --apply, the command changes nothing: it shows the plan and every entry that would be lost. With
---from, it copies damaged or missing entries from the log of another node. If that log lacks them, it truncates the log
-at the damage. Until a leader has sent the node all entries that it may have lost, it starts no elections, and votes as
-if it still had them. Entries that are known to be committed are never removed. The original of each changed file is
-kept beside it. The exit code is 73 if a node is using the log, and 65 if no safe repair exists.`;
+    prose`Without --apply, only shows the plan and every entry that would be lost. With --from, copies damaged or
+missing entries from another node's log. Otherwise, or if that log lacks them, truncates the damaged log. The node then
+does not campaign until it has caught up, and meanwhile votes as if it still had the lost entries.
+
+Entries known to be committed are never removed, and a copy of each changed file is kept. The exit code is 73 if a node
+is using the log, and 65 if no safe repair exists.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',
@@ -44,7 +45,7 @@ kept beside it. The exit code is 73 if a node is using the log, and 65 if no saf
   ];
 
   static override args = {
-    log: requiredArgument('A log file, a data directory, or a node of the cluster in this directory.'),
+    log: requiredArgument('A log file, a data directory, or the name of a local node.'),
   };
 
   static override flags = {

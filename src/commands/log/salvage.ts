@@ -18,10 +18,10 @@ export class LogSalvage extends BaseCommand {
   static override summary = 'Build a restorable backup from corrupt etcd data.';
 
   static override description =
-    prose`Reads whatever is left of the database, the log and backups, and writes a file that etcdutl snapshot restore
-accepts. Data from several members fills more gaps. The report lists each uncertain key with the reason. The report is
-OUTPUT.report.ndjson, and --json prints the same. The command never writes to its input. If a healthy member is left,
-use that instead: raft log verify shows how.`;
+    prose`Reads whatever is left of the database, the log and any backups, and writes a file that etcdutl snapshot
+restore accepts. Data from several members fills more gaps. A report, OUTPUT.report.ndjson, lists each uncertain key and
+the reason; --json also prints it. The input is never modified. If a healthy member is left, recover from that instead;
+raft log verify shows how.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --output rescued.db',

@@ -34,12 +34,13 @@ export class LogState extends LogCommand {
   static override summary = 'Show the keys and values as of an index or a time.';
 
   static override description =
-    prose`Replays the log, from the first entry or from a snapshot. --json prints {"type":"state",…} first, then one
-object per key; with --machine FILE, that first object has the complete state. Nomad's keys are its variables, named
-PATH or NAMESPACE/PATH; its jobs and tokens follow them, and are under "objects" in the first object. etcd's earlier
-states come from its database, its log and --backup; the exit code is 78 if they are not known. Entries after
-"committedThrough" are not known to be committed and could still be replaced. The command is read-only and works while a
-node is writing.`;
+    prose`Replays the log, from the first entry or from a snapshot. For etcd, earlier states also come from its database
+and from --backup, and the exit code is 78 if the requested state cannot be determined. For Nomad, the keys are
+variables, named PATH or NAMESPACE/PATH, and jobs and tokens are listed after them. Safe to run on a live node.
+
+--json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to be
+committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects", or the
+complete state of a --machine FILE.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --at 1000',
@@ -51,12 +52,15 @@ node is writing.`;
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --revision 1296 --backup backup.db --prefix /registry/deployments/ --format yaml',
   ];
 
+  static override usage = 'log state [LOG] [--at INDEX|TIME | --revision N] [--prefix PREFIX | --value KEY]';
+
   static override args = logArgument;
 
   static override flags = {
     at: createIndexOrTimeFlag('Show the state after this index or at this time. Default: after the last entry.'),
     revision: integerFlag({
       description: 'Show the state of etcd at this revision.',
+      helpValue: 'N',
       min: 1,
       max: Number.MAX_SAFE_INTEGER,
       exclusive: ['at', 'machine'],

@@ -21,12 +21,13 @@ export class LogStats extends LogCommand {
   static override summary = 'Show the top writers, the busiest keys, and what takes up space.';
 
   static override description =
-    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size, and in Nomad by message
-type and job. Bytes include the header of each entry. The prefix of a key ends at its first "/" or ":", and in
-Kubernetes after its resource. An etcd client is a user, a Kubernetes component or node, or "via" the member that
-received the request. For an etcd or Vault database, or an etcd backup, it also shows what takes up space and how to
-free it; for etcd by resource, namespace, key and program. For a Consul, Nomad or Vault backup, it counts rows by type
-or key prefix. The command is read-only and works while a node is writing.`;
+    prose`Counts entries and bytes (including entry headers) by kind, operation, key prefix, client, key, term and size.
+Nomad's entries are also counted by message type and job. A key prefix ends at the first "/" or ":", but Kubernetes keys
+are grouped by resource. etcd clients are identified by user, by Kubernetes component or node, or by the member that
+received the request ("via"). Safe to run on a live node.
+
+For an etcd or Vault database, or an etcd backup, also shows what takes up space and how to free it. For a Consul, Nomad
+or Vault backup, counts rows by type or key prefix.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

@@ -20,10 +20,10 @@ export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
 
   static override description =
-    prose`Reads the log, the old revisions in the database, and backups. The list omits events, leases, and objects that
-controllers recreate. --output writes each chosen object as it was before its deletion began, and prints the kubectl
-commands that restore it. Keys that you choose by name or --prefix are written for etcdctl txn. The exit code is 3 if
-there is nothing to list or write. The command changes neither the data nor the cluster.`;
+    prose`Finds deletions in the log, the database's old revisions, and any backups. The list omits events, leases, and
+objects that controllers recreate. With --output, writes each selected object as it was before its deletion began, and
+prints the kubectl commands that restore it. Plain keys, selected by name or --prefix, are written as input for etcdctl
+txn. The exit code is 3 if there is nothing to list or write. Neither the data nor the cluster is modified.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --since 14:00',
@@ -35,7 +35,7 @@ there is nothing to list or write. The command changes neither the data nor the 
   static override strict = false;
 
   static override args = {
-    log: optionalArgument('An etcd data directory or backup. Default, on a terminal: the installed etcd.'),
+    log: optionalArgument('An etcd data directory or backup. In a terminal, defaults to the installed etcd.'),
     names: optionalArgument('Only these objects, such as deployment/api or configmaps, or these keys.'),
   };
 

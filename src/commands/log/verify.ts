@@ -23,11 +23,13 @@ export class LogVerify extends BaseCommand {
   static override summary = 'Check a log, data directory or etcd backup, and report all damage.';
 
   static override description =
-    prose`The exit code is 65 if a node cannot start from the log, otherwise 0. --json prints one object for
-each file: {"file","bytes","entries","first","last","problems","ok"}, and {"file","snapshotOf","ok"} for snapshots. For
-etcd, Consul, Nomad and Vault, the last object shows whether the server would start: {"system","ok","failure",
-"verdict","notChecked","advice"}. The exit code is 78 for an intact file in an unsupported format. The command is
-read-only and works while a node is writing: an unfinished write does not count as damage.`;
+    prose`The exit code is 65 if a node cannot start from the log or, for other systems, if there is damage or an alarm.
+It is 78 for an intact file in an unsupported format. Safe to run on a live node, where a write in progress does not
+count as damage.
+
+--json prints one object per file, with the fields file, bytes, entries, first, last, problems and ok. A snapshot has
+file, snapshotOf and ok. For etcd, Consul, Nomad and Vault, a final object says whether the server would start, in the
+fields system, ok, failure, verdict, notChecked and advice.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
