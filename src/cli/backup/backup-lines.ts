@@ -38,7 +38,7 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'keeping':
       return `Keeping ${formatDuration(event.keepMs, 'exact')} of history. Anything older will be deleted.`;
     case 'deleted':
-      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${pluralize(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
+      return `Deleted the history before index ${event.index} (${formatZonedTime(event.timeMs)}): ${pluralize(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
     case 'kept':
       return `Keeping the history before index ${event.index} until it is old enough by both clocks: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':

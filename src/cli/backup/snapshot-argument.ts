@@ -86,9 +86,9 @@ function rejectFutureTime(timeMs: number): void {
   ]);
 }
 
-/** Formats the index and time of a snapshot, as in `index 12 of 2026-12-21 14:05:00 +01:00`. */
+/** Formats the index and time of a snapshot, as in `index 12 (2026-12-21 14:05:00 +01:00)`. */
 export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): string {
-  return `index ${index}${timeMs === null ? '' : ` of ${formatZonedTime(timeMs)}`}`;
+  return `index ${index}${timeMs === null ? '' : ` (${formatZonedTime(timeMs)})`}`;
 }
 
 /** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */

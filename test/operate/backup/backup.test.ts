@@ -273,7 +273,7 @@ describe('retention', () => {
   it('keeps what it takes to go back as far as promised, and says what it deletes', async () => {
     await saveHistory();
     expect((await prune({ localNowMs: NOW_MS, clusterNowMs: NOW_MS })).map(describeBackupEvent)).toEqual([
-      expect.stringMatching(/^Deleted the history before index 5 of 1970-02-11 14:50:00.*: 4 files/),
+      expect.stringMatching(/^Deleted the history before index 5 \(1970-02-11 14:50:00.*: 4 files/),
     ]);
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
   });
