@@ -25,6 +25,7 @@ export interface SessionContent {
 export interface ConfigurationContent {
   readonly voters: readonly string[];
   readonly oldVoters?: readonly string[];
+  readonly learners?: readonly string[];
 }
 
 export const NOOP = { noop: true } as const;
@@ -58,7 +59,7 @@ function commandOf(content: Content): Uint8Array {
   const configuration = {
     voters: content.voters.map(memberOf),
     oldVoters: content.oldVoters?.map(memberOf) ?? null,
-    learners: [],
+    learners: content.learners?.map(memberOf) ?? [],
   };
   return encodePayload({ kind: 'configuration', configuration });
 }

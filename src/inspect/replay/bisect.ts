@@ -118,6 +118,7 @@ export async function bisectLog(
         else if (change.isOutcomeUnknown !== true) state.delete(toStateKey(change));
       }
       lastIndex = frame.index || lastIndex;
+      members?.observeItem(segmentItem);
       const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets ? maskItemSecrets(segmentItem, secrets) : segmentItem, { members });
@@ -171,6 +172,7 @@ export async function bisectMachineLog(
   const heldBefore = evaluate({ index: lastIndex, term: 0n, kind: '', op: '', text: '' });
   let wasTrue = heldBefore;
   for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
+    members?.observeItem(segmentItem);
     const isTrue = evaluate(new EntryVariables(frame));
     if (isTrue && !wasTrue)
       return { type: 'found', row: toInspectRow(segmentItem, { members }), changes: [], keys: null, gaps };

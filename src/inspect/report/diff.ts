@@ -164,6 +164,8 @@ class LogComparison {
   compareAt(index: bigint): DiffEntry | undefined {
     const versions = collectVersions(index, this.#cursors);
     for (const { frame } of versions) this.#options.members?.learnName(frame.foreign?.payload);
+    if (versions.length === 1)
+      for (const { frame } of versions) this.#options.members?.observe(Number(index), frame.command);
     const cursorsWithoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
     const ended = cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => hasReachedCleanEnd);
     const unreadable = listLogNames(cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => !hasReachedCleanEnd));

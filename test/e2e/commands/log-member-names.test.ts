@@ -46,3 +46,21 @@ it('stats, diff, bisect and repair show members by name and a put as a put, but 
     { kind: 'session', preview: '{"op":"put","key":"a","value":"b"}' },
   ]);
 });
+
+it('diff and bisect describe a change of learners by what it changes', async () => {
+  const entries = entriesOf([
+    [1, { voters: ['1'] }],
+    [1, { voters: ['1'], learners: ['2'] }],
+  ]);
+  const dir = temporaryDirectory();
+  const [complete, behind] = [join(dir, 'complete.log'), join(dir, 'behind.log')];
+  writeFileSync(complete, encodeFrames(entries));
+  writeFileSync(behind, encodeFrames(entries.slice(0, 1)));
+
+  const results = await Promise.all([
+    raft(['log', 'diff', complete, behind, '--entries']),
+    raft(['log', 'bisect', complete, '--when', 'index == 2']),
+  ]);
+
+  for (const { stdout } of results) expect(stdout).toContain('add 2 as a learner');
+});
