@@ -9,13 +9,13 @@ import { findLog, getReadablePath, type ResolvedLog } from './find-log.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {
-  mask: Flags.boolean({ description: 'Mask passwords, tokens and private keys in other systems\' logs.' }),
+  mask: Flags.boolean({ description: "Mask passwords, tokens and private keys in other systems' logs." }),
 };
 
 /** The flags of commands with human-readable output. By default, secrets are masked in text and shown in JSON. */
 export const secretsFlags = {
   secrets: Flags.boolean({
-    description: 'Show passwords, tokens and private keys in other systems\' logs.',
+    description: "Show passwords, tokens and private keys in other systems' logs.",
     exclusive: ['mask'],
   }),
   mask: Flags.boolean({ description: 'Also mask passwords, tokens and private keys in JSON output.' }),

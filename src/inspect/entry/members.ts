@@ -26,6 +26,8 @@ export class MemberHistory {
   readonly names = new Map<string, string>();
   /** The voters that bootstrapped the cluster, which no entry lists. Empty if they are unknown. */
   initialVoters: readonly Member[] = [];
+  /** Whether an index was seen twice. If both entries are still in the log, an index does not identify one of them. */
+  hasRepeatedIndex = false;
   #changes: ConfigurationChange[] = [];
   #lastIndex = 0;
 
@@ -40,6 +42,7 @@ export class MemberHistory {
   }
 
   #jumpTo(index: number): void {
+    this.hasRepeatedIndex ||= index <= this.#lastIndex;
     // A new leader may have overwritten the entries from `index` on.
     this.#changes = this.#changes.filter((change) => change.index < index);
     const initial = { voters: this.initialVoters, oldVoters: null, learners: [] };

@@ -14,6 +14,7 @@ import {
   EMPTY_LINE,
   type Line,
   line,
+  PANEL_FRAME,
   type Span,
   type Style,
   span,
@@ -26,7 +27,7 @@ import { describeEntry, renderField, wrapAndTruncate, wrapField } from './descri
 import { highlightMatches } from './highlight.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { renderEntryEffect } from './history-view.ts';
-import { type DetailFormat, type InspectorState, PANEL_FRAME } from './inspector-state.ts';
+import type { DetailFormat, InspectorState } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
@@ -134,15 +135,14 @@ function buildEntryDetail(
   const isNative = entry.foreign === undefined;
   const shownBytes = replaceCommand(bytes, unmaskedEntry, entry);
   const dump = createHexBody(shownBytes, row.offset, columns, isNative ? 'frame' : 'bytes');
+  const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
   if (format === 'text') {
-    const maskedNote = isMasked ? [line('Secrets are masked. --secrets shows them.', 'note')] : [];
     const fields = [...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
     const text = content.text.flatMap((each) => splitAtWidth(each, columns));
     const headerLines = highlightMatches([...headline, ...fields, ...(text.length === 0 ? [] : [EMPTY_LINE])], pattern);
     return { headerLines, text: createTextBody(text, pattern), dump };
   }
   const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
-  const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
   const headerLines = [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields];
   return { headerLines, dump };
 }
@@ -163,8 +163,7 @@ function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string
 function describeDamageEffect({ fatal, segment }: IndexedDamage): string {
   // Whether another system can start also depends on its other files, which only `raft log verify` reads.
   if (segment.format !== undefined) return fatal ? 'Fatal.' : 'Not fatal.';
-  if (!fatal) return 'Not fatal. The node discards these bytes when it starts.';
-  return 'Fatal. On restart, the node resyncs if its peers have a quorum.';
+  return fatal ? 'Fatal. A node cannot start from this log.' : 'Not fatal. A node truncates the log here at startup.';
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */

@@ -6,6 +6,7 @@ import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
+import { PANEL_FRAME } from '../screen/line.ts';
 import { measurePage } from '../screen/page-view.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
@@ -196,9 +197,6 @@ export interface InspectorLayout {
   /** The effective pane: `list` if `split` was chosen but does not fit. */
   readonly pane: PaneMode;
 }
-
-/** The space that a panel takes around its text. */
-export const PANEL_FRAME: TerminalSize = { rows: 2, columns: 4 };
 
 const SPLIT_ROWS_MIN = 16;
 const WIDE_COLUMNS_MIN = 140;

@@ -8,8 +8,8 @@ import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
-import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
-import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys } from '../screen/keys.ts';
+import { type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
 import { renderNamedMembers } from './describe-entry.ts';
@@ -18,7 +18,6 @@ import {
   areRowsLoaded,
   computeInspectorLayout,
   type InspectorState,
-  PANEL_FRAME,
   type RunningSearch,
   type ScreenMetrics,
 } from './inspector-state.ts';
@@ -81,7 +80,7 @@ function renderPanes(state: InspectorState, data: InspectorData) {
   const { pane, isWide, detailRows, detailColumns: columns, side } = computeInspectorLayout(state);
   if (pane === 'list') return {};
   const canSplit = isWide && state.stateView === undefined;
-  const overviews = canSplit && state.indexName === 'index' ? buildOverviews(state, data.log) : [];
+  const overviews = canSplit && state.indexName === 'index' ? buildOverviews(state, data) : [];
   const rows = overviews.reduce((free, { height }) => free - height, detailRows);
   return {
     detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns, canSplit }),
@@ -105,11 +104,11 @@ function buildDetailPanels(detail: DetailPane, row: IndexedRow | undefined): rea
 }
 
 /** Builds the panels of the members at the selected row and of the terms, each as high as its content. */
-function buildOverviews(state: InspectorState, log: RowLookup) {
+function buildOverviews(state: InspectorState, data: InspectorData) {
+  const { log } = data;
   const { detailRows, detailColumns: columns } = computeInspectorLayout(state);
   const rows = Math.floor(detailRows * OVERVIEW_FRACTION);
-  const row = [findRow(log, state.cursor), findRow(log, state.cursor - 1)].find((each) => each?.type === 'entry');
-  const { index = 0, configuration } = (row && log.members.findChange(row.index)) ?? {};
+  const { index = 0, configuration } = findSelectedConfiguration(state, data) ?? {};
   const members = configuration === undefined ? [] : [...renderNamedMembers(configuration, log.members)];
   if (members.length > rows) members.splice(rows - 1, Infinity, line(`and ${members.length - rows + 1} more`, 'dim'));
   const since = line(index === 0 ? 'since bootstrap' : `since index ${index}`, 'dim');
@@ -119,6 +118,15 @@ function buildOverviews(state: InspectorState, log: RowLookup) {
   ]
     .filter(({ children }) => children.length > 0)
     .map((panel) => ({ ...panel, height: panel.children.length + PANEL_FRAME.rows }));
+}
+
+/** Finds the configuration in effect at the selected row; undefined if the log does not show it for certain. */
+function findSelectedConfiguration({ cursor, filter }: InspectorState, { log, selectionLabel }: InspectorData) {
+  if (log.damageCount > 0 && log.members.hasRepeatedIndex) return undefined;
+  // Damage has the configuration of the entry before it, which a filter may hide.
+  const rowNumbers = filter === undefined && selectionLabel === undefined ? [cursor, cursor - 1] : [cursor];
+  const row = rowNumbers.map((number) => findRow(log, number)).find((each) => each?.type === 'entry');
+  return row && log.members.findChange(row.index);
 }
 
 /** Measures the screen for `reduceInspector`, which needs the scroll limits and the format of the detail. */
@@ -179,16 +187,23 @@ function renderStatusBar(state: InspectorState): Pick<InspectorView, 'status' | 
   return { status: readError === undefined ? renderKeyBar(state, room) : line(readError, 'fatal'), statusRight };
 }
 
-/** Lists as many keys as fit, in the style of `raft top`. */
 function renderKeyBar({ screenMetrics }: InspectorState, columns: number): Line {
-  const formatKey = `x ${screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'}`;
-  const keys = ['? help', 'q quit', 'Enter view', '/ search', formatKey, 'e damage', 's state', '& filter'];
-  keys.push(': go to', 'c next change', 'C previous change', 'f follow', 'y copy');
-  while (keys.length > 2 && keys.join('  ').length > columns) keys.pop();
-  return keys.flatMap((hint, i) => {
-    const [key = '', ...words] = hint.split(' ');
-    return [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${words.join(' ')}`)];
-  });
+  const keys: readonly KeyHelp[] = [
+    ['?', 'help'],
+    ['q', 'quit'],
+    ['Enter', 'view'],
+    ['/', 'search'],
+    ['x', screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'],
+    ['e', 'damage'],
+    ['s', 'state'],
+    ['&', 'filter'],
+    [':', 'go to'],
+    ['c', 'next change'],
+    ['C', 'previous change'],
+    ['f', 'follow'],
+    ['y', 'copy'],
+  ];
+  return renderKeys(keys, columns);
 }
 
 function listActivities(state: InspectorState): readonly string[] {

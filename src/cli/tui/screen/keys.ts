@@ -1,3 +1,5 @@
+import { type Line, measureLine, span } from './line.ts';
+
 export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
 
 /** A key that is not a printable character. The type is a union over all key names, discriminated by `type`. */
@@ -35,6 +37,12 @@ export function getKeyName(key: Key): string {
 
 /** One line of a help page: the keys, and what they do. */
 export type KeyHelp = readonly [keys: string, what: string];
+
+/** Renders key hints for a status bar. Drops the last ones if they do not fit in `columns`. */
+export function renderKeys(keys: readonly KeyHelp[], columns = Number.POSITIVE_INFINITY): Line {
+  const hints = keys.flatMap(([key, what], i) => [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${what}`)]);
+  return keys.length > 1 && measureLine(hints) > columns ? renderKeys(keys.slice(0, -1), columns) : hints;
+}
 
 export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'move up or down one row'],

@@ -41,6 +41,9 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
+/** The space that a panel takes around its text. */
+export const PANEL_FRAME: TerminalSize = { rows: 2, columns: 4 };
+
 const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
 
 export const TOO_SMALL_LINE = line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`);

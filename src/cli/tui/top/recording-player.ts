@@ -9,13 +9,12 @@ import { buildRecordedTimeline } from '../../../operate/recording/lanes.ts';
 import { buildNarrative } from '../../../operate/recording/narrative.ts';
 import type { Recording } from '../../../operate/recording/read-recording.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
-import { getKeyName, type Key, type KeyHelp } from '../screen/keys.ts';
+import { getKeyName, type Key, type KeyHelp, renderKeys } from '../screen/keys.ts';
 import { type Line, span } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from './top-state.ts';
-import { renderKeys } from './top-status.tsx';
 import { renderTopScreen } from './top-view.tsx';
 
 const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;

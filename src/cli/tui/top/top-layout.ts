@@ -12,9 +12,6 @@ const TALL_ROWS_MIN = 36;
 /** The charts go below the lanes if this many rows are free there. Otherwise they go beside them. */
 const STACKED_ROWS_MIN = 15;
 
-/** The columns that the frame of a panel takes. */
-export const FRAME_WIDTH = 4;
-
 export type TopLayout = ReturnType<typeof planLayout>;
 
 export function planLayout({ columns, rows }: TerminalSize, nodeCount: number) {

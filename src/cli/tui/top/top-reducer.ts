@@ -3,10 +3,11 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
+import { PANEL_FRAME } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
-import { FRAME_WIDTH, planLayout } from './top-layout.ts';
+import { planLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
 import type { NodeActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 
@@ -32,7 +33,7 @@ export function reduceTop(
       // Limit the new zoom to the scales that exist.
       const view = { overview, timeline, zoom: state.zoom };
       const { lanesWidth } = planLayout(state.size, overview.nodes.length);
-      return { ...nextState, zoom: adjustZoom(zoomSteps, view, lanesWidth - FRAME_WIDTH) };
+      return { ...nextState, zoom: adjustZoom(zoomSteps, view, lanesWidth - PANEL_FRAME.columns) };
     }
     case 'message-expired':
       return state.message === event.message ? { ...state, message: undefined } : state;

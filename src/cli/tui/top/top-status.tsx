@@ -3,8 +3,8 @@
 import type { ReactNode } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { Dialog } from '../screen/components.tsx';
-import type { KeyHelp } from '../screen/keys.ts';
-import { type Line, line, measureLine, span } from '../screen/line.ts';
+import { type KeyHelp, renderKeys } from '../screen/keys.ts';
+import { type Line, line, span } from '../screen/line.ts';
 import type { TopState } from './top-state.ts';
 
 const ACTION_TEXTS = {
@@ -44,12 +44,7 @@ export function renderKeyBar({ canChangeCluster }: TopState, columns: number): L
     ['i', 'log'],
   ];
   keys.push(...(canChangeCluster ? actions : []), ['/', 'filter'], ['s', 'sort'], ['+ -', 'zoom'], ['p', 'freeze']);
-  while (keys.length > 1 && measureLine(renderKeys(keys)) > columns) keys.pop();
-  return renderKeys(keys);
-}
-
-export function renderKeys(keys: readonly KeyHelp[]): Line {
-  return keys.flatMap(([key, what], i) => [span(i === 0 ? '' : '  '), span(key, 'key'), span(` ${what}`)]);
+  return renderKeys(keys, columns);
 }
 
 /** Renders what replaces the key hints in the status line, if anything: a prompt, a message or the active modes. */

@@ -7,7 +7,7 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
-import { type Line, line, measureLine, span, wrapSpans } from '../screen/line.ts';
+import { type Line, line, measureLine, PANEL_FRAME, span, wrapSpans } from '../screen/line.ts';
 import { renderTimeTicks } from './chart.ts';
 import {
   describeLeader,
@@ -31,7 +31,7 @@ import {
   selectVisibleNodes,
   type TimelineInput,
 } from './timeline-view.ts';
-import { FRAME_WIDTH, planLayout, type TopLayout } from './top-layout.ts';
+import { planLayout, type TopLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
 import type { TopState } from './top-state.ts';
 import { Confirmation, renderKeyBar, renderNotice } from './top-status.tsx';
@@ -89,7 +89,7 @@ export function renderTopScreen(
 function Health({ overview, layout }: ViewProps): ReactNode {
   const { problems, atMs, system } = overview;
   const { isWide, healthHeight: height, healthWidth } = layout;
-  const columns = healthWidth - FRAME_WIDTH;
+  const columns = healthWidth - PANEL_FRAME.columns;
   const status = wrapSpans(renderWriteStatus(overview), columns, ' ');
   const leader = line(describeLeader(overview), overview.leader === null ? 'note' : 'key');
   const clock = span(formatRecentTime(atMs, atMs), 'dim');
@@ -145,8 +145,8 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
 function History(view: ViewProps): ReactNode {
   const { overview, state, layout } = view;
   const { isWide, isStacked, lanesWidth, historyHeight } = layout;
-  const grid = buildScreenGrid(view, lanesWidth - FRAME_WIDTH);
-  const chartColumns = (isStacked ? lanesWidth : state.size.columns - lanesWidth) - FRAME_WIDTH;
+  const grid = buildScreenGrid(view, lanesWidth - PANEL_FRAME.columns);
+  const chartColumns = (isStacked ? lanesWidth : state.size.columns - lanesWidth) - PANEL_FRAME.columns;
   // Below the lanes, the charts have the same columns as the lanes.
   const count = isStacked ? grid.count : chartColumns - SCALE_WIDTH;
   // `system` is set only for etcd, which does not report its commit latency.
@@ -194,7 +194,7 @@ function Lanes({ grid, ...view }: ViewProps & { readonly grid: TimeGrid }): Reac
     <Panel
       title={line('Timeline', 'bold')}
       titleRight={line(shown < total ? `${shown} of ${total} nodes` : '', 'dim')}
-      axis={renderTimeTicks(grid, lanesWidth - FRAME_WIDTH)}
+      axis={renderTimeTicks(grid, lanesWidth - PANEL_FRAME.columns)}
       height={lanesHeight}
     >
       {(size) => renderLanes(view, grid, size)}

@@ -1,11 +1,13 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { type Content, entriesOf } from '../../../inspect/entries.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { Inspected } from '../inspected.ts';
 
-async function showFile(path: string, keys: string, rows = 50): Promise<string> {
+async function showFile(path: string | LogLocation, keys: string, rows = 50): Promise<string> {
   const inspector = await Inspected.open(path, { columns: 160, rows });
   onTestFinished(() => inspector.close());
   await inspector.press(keys);
@@ -43,4 +45,38 @@ it.each([16, 50])('keeps the selected term in view on %d rows', async (rows) => 
 it('shows all bytes of damage below what it means', async () => {
   const frame = await showFile(fixturePath('damaged-log/bitflip-command.log'), 'e');
   expect(frame).toMatch(/Entry 202 has a bad checksum\.[\s\S]*effect +Fatal[\s\S]*╭ Bytes [\s\S]*000046c8/);
+});
+
+it('masks secrets in the bytes, and says that their offsets have moved', async () => {
+  const frame = await showFile(await locateAnyLog(fixturePath('etcd/kubernetes')), '29G', 70);
+  const hex = [...frame.matchAll(/│ [0-9a-f]{8}((?: +[0-9a-f]{2})+) {2}/g)].map(([, bytes]) => bytes).join('');
+  const dumped = Buffer.from(hex.replaceAll(' ', ''), 'hex').toString('latin1');
+  expect(dumped).toContain('/registry/secrets/default/db');
+  expect(dumped + frame).not.toContain('throwaway');
+  expect(frame).toContain('later offsets differ');
+});
+
+describe('shows no members', () => {
+  const entries = entriesOf([
+    [1, { voters: ['1', '2', '3'] }],
+    [1, 'put a b'],
+    [1, { voters: ['1', '2'] }],
+    [1, 'put c d'],
+    [1, 'put e f'],
+    [1, 'put g h'],
+  ]);
+
+  it('if an index occurs twice', async () => {
+    await using dir = await TempDir.make();
+    const path = await dir.write('log', encodeFrames([...entries, ...entries.slice(1, 2)]));
+    expect(await showFile(path, 'gjjj')).not.toContain('╭ Members');
+  });
+
+  it('for damage whose preceding entry is filtered out', async () => {
+    await using dir = await TempDir.make();
+    const offset = encodeFrames(entries.slice(0, 4)).length;
+    const path = await dir.write('log', encodeFrames(entries).fill(0xff, offset, offset + 4));
+    expect(await showFile(path, 'e')).toMatch(/╭ Members ─+ since index 3 /);
+    expect(await showFile(path, '&"a"\rG')).toMatch(/╭ Damage(?![\s\S]*╭ Members)/);
+  });
 });
