@@ -87,8 +87,7 @@ local cluster.`;
       withProgress: this.withProgress,
     });
     const status = await readLocalClusterStatus(updatedCluster, [resetNode]);
-    // `part` is the title of the voter/learner column.
-    this.printResult(status, () => renderClusterTable(status, new Map([[node.id, memberKind]]), 'part'));
+    this.printResult(status, () => renderClusterTable(status, new Map([[node.id, memberKind]]), 'membership'));
   }
 
   async #rejoinByDataDir(
