@@ -23,8 +23,10 @@ export class SendCommand extends BaseCommand {
     prose`Retries until the command succeeds or the timeout expires, but never applies it twice. The exit code is 2 if
 the state machine rejected the command, 69 if it was not applied, and 75 if the outcome is unknown.
 
-With -, each line of standard input is a command. Commands are sent in batches and applied in order. If one cannot be
-applied, the run stops and reports its line number. If the input is a file, it is validated first.`;
+With -, each line of standard input is a command. Commands are sent in batches and applied in order. If a line is
+invalid or cannot be committed, the run stops and reports its line number. Commands that the state machine rejects do
+not stop the run, and are reported at the end. For the key-value store, a file of up to 64 MiB is validated before
+anything is sent.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'put greeting hello'",

@@ -48,7 +48,10 @@ lost or raft lock is killed, the command and its children get SIGTERM, then SIGK
   static override args = { name: optionalArgument('The name of the lock. With --list, a name prefix.') };
 
   static override flags = {
-    try: Flags.boolean({ description: 'Fail immediately if the lock is held.', exclusive: ['wait'] }),
+    try: Flags.boolean({
+      description: 'Fail immediately if the lock is held. With --at-most-every, skip the command instead.',
+      exclusive: ['wait'],
+    }),
     wait: longDurationFlag({ description: 'Wait at most this long. Default: forever.' }),
     slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
     'at-most-every': leaseTtlFlag({

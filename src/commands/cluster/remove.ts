@@ -35,7 +35,7 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
   static override args = requiredNodesArgument;
 
   static override flags = {
-    force: Flags.boolean({ description: 'Remove them even if too few of the remaining voters are up for a quorum.' }),
+    force: Flags.boolean({ description: 'Remove them even if that leaves too few live voters to form a quorum.' }),
     purge: Flags.boolean({ description: 'Also delete their data and output.' }),
     ...dirFlags,
   };

@@ -8,8 +8,8 @@ export class ConfigRemove extends MembershipCommand {
   static override summary = 'Remove members from a cluster.';
 
   static override description =
-    prose`A removed node exits and keeps its data. If it is the leader, it first transfers leadership. Members that are
-down can be removed, too.`;
+    prose`A removed node keeps its data and exits, unless it runs with --auto-join. A removed leader hands over
+leadership once the change is committed. Members that are down can be removed, too.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node3',

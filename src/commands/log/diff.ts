@@ -38,9 +38,14 @@ known to be committed. Only data directories record the commit index; log files 
 conflict (which means that one is damaged), or if damage leaves nothing to compare. It is 3 if the logs have no index in
 common. Safe to run on live nodes.
 
-With --keys, lists the keys that differ between two backups, members or points in time: PATH@INDEX, PATH@TIME or, for
-etcd, PATH@rev:N. Members of the same cluster are compared at their newest common revision. The exit code is 3 if there
-are differences.`;
+With --keys, lists the keys that differ between two backups, members or points in time. To choose a point, write
+PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same cluster are compared at their newest
+common committed index or, for etcd, revision. The exit code is 3 if there are differences.`;
+
+  static override usage = [
+    'log diff [LOGS...] [--entries]',
+    'log diff --keys A B [--prefix PREFIX] [--backup FILE...]',
+  ];
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 node3',

@@ -33,9 +33,9 @@ export class LogInspect extends LogCommand {
   static override summary = "Browse a log's entries and damage.";
 
   static override description =
-    prose`In a terminal, opens a full-screen viewer: press ? for help, s to show the state, and q to quit. Otherwise
-prints a table, or one object per line with --json. Damage is always shown, even if you filter the entries. Safe to run
-on a live node, where a write in progress does not count as damage.`;
+    prose`In a terminal, opens a full-screen viewer: press ? for help, s to show the state (raft's own logs only), and q
+to quit. Otherwise prints a table, or one object per line with --json. Damage is always shown, even if you filter the
+entries. Safe to run on a live node, where a write in progress does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

@@ -39,8 +39,8 @@ and from --backup, and the exit code is 78 if the requested state cannot be dete
 variables, named PATH or NAMESPACE/PATH, and jobs and tokens are listed after them. Safe to run on a live node.
 
 --json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to be
-committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects", or the
-complete state of a --machine FILE.`;
+committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects". With
+--machine FILE, it holds the complete state of your state machine.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --at 1000',

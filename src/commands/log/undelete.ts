@@ -25,6 +25,8 @@ objects that controllers recreate. With --output, writes each selected object as
 prints the kubectl commands that restore it. Plain keys, selected by name or --prefix, are written as input for etcdctl
 txn. The exit code is 3 if there is nothing to list or write. Neither the data nor the cluster is modified.`;
 
+  static override usage = 'log undelete [LOG] [NAMES...] [FLAGS]';
+
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --since 14:00',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --namespace shop --secrets --output shop.yaml',

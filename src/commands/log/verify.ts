@@ -20,7 +20,7 @@ import { getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogVerify extends BaseCommand {
-  static override summary = 'Check a log, data directory or etcd backup, and report all damage.';
+  static override summary = 'Check a log, a data directory, or a backup of etcd, Consul, Nomad or Vault for damage.';
 
   static override description =
     prose`The exit code is 65 if a node cannot start from the log or, for other systems, if there is damage or an alarm.

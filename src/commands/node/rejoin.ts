@@ -37,7 +37,7 @@ export class NodeRejoin extends MembershipCommand {
     prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into a
 subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run the
 command on the node's host with --data-dir. In that case the node then runs in the foreground, unless it belongs to a
-local cluster.`;
+local cluster. If its directory is empty, use raft config remove and raft node run --join instead.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',
@@ -49,7 +49,7 @@ local cluster.`;
   static override flags = {
     'data-dir': directoryFlag({ description: "The node's data directory." }),
     machine: createMachineFlag(
-      'With --data-dir: your state machine file. If you omit it, start the node yourself afterwards.',
+      'With --data-dir: your state machine file. If the node needs one and you omit it, start the node yourself afterwards.',
     ),
     ...serverFlags,
   };

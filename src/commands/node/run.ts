@@ -57,6 +57,8 @@ export class NodeRun extends BaseCommand {
 SIGTERM, SIGINT and SIGHUP stop the node cleanly. The exit code is 65 if the data is damaged and the node does not
 rebuild it from its peers, 73 if the directory or the port is in use, and 78 if the configuration is inconsistent.`;
 
+  static override usage = 'node run --data-dir DIR [FLAGS]';
+
   static override examples = [
     { description: 'Restart a node:', command: '<%= config.bin %> <%= command.id %> --data-dir ./node1' },
     {
@@ -116,7 +118,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     })(),
     'auto-join': Flags.boolean({
       description:
-        'Bootstrap a cluster if all --peers respond and no node in --peers or --join has data. Otherwise, join or rejoin the existing one.',
+        'Bootstrap a cluster if all nodes in --peers and --join respond and none has data. If a cluster already exists, join or rejoin it.',
       dependsOn: ['peers'],
       exclusive: ['learner', 'standby', 'established', 'cluster-id'],
     }),
@@ -167,7 +169,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     }),
     established: Flags.boolean({
       description:
-        'Refuse to start with an empty data directory. For a node that has run before, that means data loss.',
+        'Refuse to start if the data directory is empty. Use this for a node that has run before, to detect data loss.',
     }),
     // Set by `raft cluster up` in the foreground, which is then the node's supervisor.
     supervised: Flags.boolean({ hidden: true, description: 'Ignore SIGINT, and stop when standard input closes.' }),

@@ -45,6 +45,11 @@ With --prefix and --to, shows how the matching keys differ, and rolls them back 
 that were created later, but skips keys with a lease. The exit code is 3 if an affected key changes during the restore.
 If the prefix is empty or the backup is from another cluster, a warning shows how many keys will be deleted.`;
 
+  static override usage = [
+    'snapshot restore FILE --peers ID=URL,… --output DIR [--at INDEX|TIME]',
+    'snapshot restore FILE --prefix PREFIX --to CLUSTER [--at INDEX|TIME] [--dry-run]',
+  ];
+
   static override examples = [
     '<%= config.bin %> <%= command.id %> backup.snapshot --output ./restored ' +
       '--peers 1=https://10.0.0.1:7600,2=https://10.0.0.2:7600,3=https://10.0.0.3:7600',

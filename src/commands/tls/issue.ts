@@ -25,6 +25,11 @@ or RAFT_TLS. The read role can read, write can also write, and admin can also ch
 log records the name with each write. Clients that cannot use a certificate can send a token instead, in the header
 "Authorization: Bearer TOKEN".`;
 
+  static override usage = [
+    'tls issue NAME --role read|write|admin [--token]',
+    'tls issue --node ID [--host HOST[,HOST]]',
+  ];
+
   static override examples = [
     '<%= config.bin %> <%= command.id %> --node 1 --host node1.example.com,10.0.0.1',
     '<%= config.bin %> <%= command.id %> ann --role admin',
