@@ -164,9 +164,11 @@ function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly S
   const [first] = overviews;
   const eventsByKey = new Map<string, SortableEvent>();
   for (const { events } of overviews)
-    for (const { atMs, type, node, message } of events) {
+    for (const { atMs, type, node, message, index } of events) {
       if (atMs <= (first?.atMs ?? 0)) continue;
-      if (type === 'configuration') eventsByKey.set(message, { atMs, text: `The ${message}.` });
+      // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
+      if (type === 'configuration')
+        eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
       if (type === 'fault') eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
       if (type === 'other' || type === 'healed')
         eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });

@@ -51,7 +51,7 @@ describe('raft log inspect on a terminal', () => {
       });
     }
     terminal.resize(30, 5);
-    await terminal.shows(/^40x10 at least; q quits$/m);
+    await terminal.shows(/^Enlarge to 40x10 or press q\.$/m);
     terminal.resize(80, 24);
     await terminal.shows(at(299));
     terminal.type('q');

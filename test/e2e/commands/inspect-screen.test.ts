@@ -39,7 +39,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ['m', /marked/],
       ['@0\r', at(1)],
       ["''", at(270)],
-      ['?', /other keys go back/],
+      ['?', /Esc goes back/],
       ['z', at(270)],
       ['&key1\\d9 \r', /10 of 299 entries, 1 damaged range ╮$/m],
       ['&\r', /^╭ \S+ ─+ 299 entries, 1 damaged range ╮$/m],

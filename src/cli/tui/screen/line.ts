@@ -46,7 +46,7 @@ export const PANEL_FRAME: TerminalSize = { rows: 2, columns: 4 };
 
 const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
 
-export const TOO_SMALL_LINE = line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`);
+export const TOO_SMALL_LINE = line(`Enlarge to ${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} or press q.`);
 
 export function isTooSmall({ columns, rows }: TerminalSize): boolean {
   return columns < TERMINAL_SIZE_MIN.columns || rows < TERMINAL_SIZE_MIN.rows;

@@ -58,5 +58,5 @@ export function buildHelpPage(keys: readonly KeyHelp[], legend: readonly Line[],
       (piece, i): Line => [span((i === 0 ? keyNames : '').padEnd(keysWidth), 'bold'), span(piece)],
     ),
   );
-  return { lines, legend, keyHints: { scroll: 'j k move', back: 'other keys go back' } };
+  return { lines, legend, keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
 }

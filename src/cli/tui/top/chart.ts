@@ -45,10 +45,11 @@ export function renderTimeTicks({ cellMs, count }: Pick<TimeGrid, 'cellMs' | 'co
   const stepMs =
     SECOND_MS *
     (TICK_SECONDS.find((seconds) => seconds * SECOND_MS >= TICK_COLUMNS_MIN * cellMs) ?? Number.POSITIVE_INFINITY);
-  const [unitMs, unit] = stepMs <= MINUTE_MS ? [SECOND_MS, 's'] : stepMs < HOUR_MS ? [MINUTE_MS, 'm'] : [HOUR_MS, 'h'];
   let text = ' now ';
   for (let agoMs = stepMs; agoMs <= count * cellMs; agoMs += stepMs) {
-    const label = ` -${agoMs / unitMs}${unit} `;
+    // Parts that are zero are left out, so that a time has the same label on every axis: `30s`, `1m30s`, `2m`.
+    const [h, m, s] = [agoMs / HOUR_MS, (agoMs / MINUTE_MS) % 60, (agoMs / SECOND_MS) % 60].map(Math.floor);
+    const label = ` -${h ? `${h}h` : ''}${m ? `${m}m` : ''}${s ? `${s}s` : ''} `;
     text = label + text.padStart(Math.round(agoMs / cellMs - label.length / 2) + 1, '─');
   }
   return text.padStart(columns + 1, '─');

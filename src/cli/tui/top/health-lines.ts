@@ -61,13 +61,13 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   const voters = nodes.filter(isVoter);
   if (voters.length === 0) return 'No node answers.';
   const respondingCount = voters.filter(({ state }) => state === 'running').length;
-  const summary = `${respondingCount} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(respondingCount, 'answers', 'answer')}`;
+  const summary = `${respondingCount} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(respondingCount, 'is', 'are')} responding`;
   // A joint configuration needs a majority of both the old and the new voters, so no single number applies.
   if (configuration?.phase === 'joint') return `${summary}.`;
   if (canElect) return `${summary}: enough to elect a leader.`;
   const quorumSize = getQuorumSize(voters.length);
-  if (respondingCount >= quorumSize) return `${summary}, but they cannot reach each other.`;
-  return `${summary}, ${quorumSize} are needed to elect a leader.`;
+  if (respondingCount >= quorumSize) return `${summary}, but cannot reach each other.`;
+  return `${summary}. A quorum needs ${quorumSize}.`;
 }
 
 /** Renders the problems that fit; if not all do, only the first has a command. `moreHint` tells what is left out. */
@@ -110,11 +110,8 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
 export function describeMembershipChange(overview: ClusterOverview): string {
   const { configuration, nodes } = overview;
   if (configuration === null || configuration.phase === 'stable') return '';
-  const memberChanges = nodes.flatMap((node) => {
-    // `part` is the node's voting status: voter, learner, joining or leaving.
-    if (node.part === 'joining') return [`${getNodeLabel(node)} is joining`];
-    return node.part === 'leaving' ? [`${getNodeLabel(node)} is leaving`] : [];
-  });
+  const changing = nodes.filter(({ part }) => part === 'joining' || part === 'leaving');
+  const memberChanges = changing.map((node) => `${getNodeLabel(node)} is ${node.part}`);
   const awaitedNames = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
   const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;

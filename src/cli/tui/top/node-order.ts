@@ -23,17 +23,16 @@ export function getNextSortKey(key: SortKey): SortKey {
 
 /**
  * Sorts the nodes by name, or by the chosen column in descending order with unknown values last. The same filter text
- * also applies to the events and the `output` page, so it is ignored here if it matches no node or that page is open.
+ * also applies to the `output` page, so it is ignored here while that page is open.
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,
   { sort, filter, page }: TopState,
 ): readonly NodeOverview[] {
   const shouldFilter = page?.type !== 'output';
-  const matching = allNodes.filter(
+  const nodes = allNodes.filter(
     (node) => !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
-  const nodes = matching.length === 0 ? allNodes : matching;
   const getValue = SORT_VALUE_GETTERS[sort];
   if (getValue === undefined) return nodes;
   return nodes.toSorted((a, b) => (getValue(b) ?? -1) - (getValue(a) ?? -1));

@@ -128,9 +128,9 @@ class TopScreen {
   }
 
   #dispatch(event: TopEvent): void {
-    const { pendingAction: previousAction, page, message: previousMessage } = this.#state;
+    const { runningActions: previousActions, page, message: previousMessage } = this.#state;
     this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
-    const { exitReason, pendingAction, message } = this.#state;
+    const { exitReason, runningActions, message } = this.#state;
     if (message !== previousMessage) {
       clearTimeout(this.#messageTimer);
       // Failure messages do not expire.
@@ -138,9 +138,8 @@ class TopScreen {
         this.#messageTimer = setTimeout(() => this.#dispatch({ type: 'message-expired', message }), MESSAGE_DISPLAY_MS);
     }
     if (exitReason !== undefined) this.#screen.finish(exitReason);
-    if (pendingAction?.phase === 'running' && previousAction?.phase !== 'running') {
-      this.#runAction(pendingAction).catch(this.#screen.fail);
-    }
+    for (const request of runningActions)
+      if (!previousActions.includes(request)) this.#runAction(request).catch(this.#screen.fail);
     if (event.type === 'key' && this.#state.page !== page) this.#reloadNodeOutput().catch(this.#screen.fail);
     this.#scheduleDraw();
   }
@@ -160,14 +159,14 @@ class TopScreen {
     this.#dispatch({ type: 'output', output: { nodeName: node, lines } });
   }
 
-  async #runAction({ action, nodeName }: NodeActionRequest): Promise<void> {
+  async #runAction(request: NodeActionRequest): Promise<void> {
     try {
-      const text = await this.#request.actions?.[action](nodeName);
-      this.#dispatch({ type: 'action-finished', text: text ?? '', isFailure: false });
+      const text = await this.#request.actions?.[request.action](request.nodeName);
+      this.#dispatch({ type: 'action-finished', request, result: { text: text ?? '', isFailure: false } });
     } catch (error) {
       // The status line fits only the first line. Further lines may be the output of a node.
       const [text = ''] = toRaftError(error).message.split('\n', 1);
-      this.#dispatch({ type: 'action-finished', text, isFailure: true });
+      this.#dispatch({ type: 'action-finished', request, result: { text, isFailure: true } });
     }
   }
 

@@ -68,8 +68,8 @@ export function buildInitialTimeline(overview: ClusterOverview): Timeline {
   return timeline;
 }
 
-/** Renders the lanes for a panel of `size`. A spare row gets the legend. */
-export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, rows }: TerminalSize): readonly Line[] {
+/** Renders the lanes for a panel of `size`. A spare row gets the legend, except for `legendOverflow`. */
+export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, rows }: TerminalSize) {
   const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
   const lines = lanes.map(({ node, phases }): Line => {
     const isSelected = node.url === input.selectedUrl;
@@ -79,7 +79,8 @@ export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, row
     return [...fitLine(label, columns - grid.count), ...lane];
   });
   const blanks = Array.from({ length: Math.max(0, rows - lines.length - 1) }, () => []);
-  return [...lines, ...blanks, renderLegend(lanes, columns)];
+  const [legendOverflow, legend] = renderLegend(lanes, columns);
+  return { lines: [...lines, ...blanks, legend], legendOverflow };
 }
 
 /** Prepares a chart of `count` columns, beside its scale, that covers the same time as the lanes' `grid`. */
@@ -122,7 +123,7 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
     renderChartRow('writes/s', 'writesPerSecond'),
     renderChartRow('commit p99', 'commitP99Ms'),
     renderRow(`${formatDuration(grid.cellMs, 'compact')} per column`, [span(formatTimeAxis(grid, overview))]),
-    [span('  '), ...renderLegend(lanes, columns - MARKER_WIDTH)],
+    ...renderLegend(lanes, columns - MARKER_WIDTH).flatMap((row) => (row.length === 0 ? [] : [[span('  '), ...row]])),
   ];
 }
 
@@ -218,12 +219,12 @@ function formatTimeAxis({ toMs, cellMs, count: cellCount }: TimeGrid, { atMs }: 
     : lastTimeText.padStart(cellCount);
 }
 
-/** Explains the symbols in the lanes. If not all fit, leaves out the first ones, which are the easiest to guess. */
-function renderLegend(lanes: ReturnType<typeof listLanes>, columns: number): Line {
+/** Explains the symbols in the lanes. The second line has as many as fit in `columns`, and the first has the rest. */
+function renderLegend(lanes: ReturnType<typeof listLanes>, columns: number): readonly [Line, Line] {
   const items = PHASES.filter((phase) => lanes.some(({ phases }) => phases.includes(phase))).map((phase) => {
     const [symbol, label, style] = PHASE_APPEARANCE[phase];
     return [span(symbol, style), span(` ${label}`, 'dim'), span('  ')];
   });
-  while (items.length > 1 && measureLine(items.flat().slice(0, -1)) > columns) items.shift();
-  return items.flat().slice(0, -1);
+  const split = items.findIndex((_, i) => measureLine(items.slice(i).flat().slice(0, -1)) <= columns);
+  return [items.slice(0, split).flat().slice(0, -1), items.slice(split).flat().slice(0, -1)];
 }

@@ -36,7 +36,7 @@ export function buildCurrentPage(
     case 'problems': {
       const problems = mergeBusyMachines(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
-      return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'other keys go back' } };
+      return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
     }
     case 'node': {
       const lines =

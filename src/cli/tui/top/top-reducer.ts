@@ -9,14 +9,7 @@ import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
 import { planLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
-import type { NodeActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
-
-const ACTIONS_BY_KEY: Readonly<Record<string, NodeActionRequest['action']>> = {
-  S: 'stop',
-  R: 'start',
-  K: 'kill',
-  T: 'transfer',
-};
+import { ACTIONS_BY_KEY, isShutdown, type NodeOutput, type TopEvent, type TopState } from './top-state.ts';
 
 /** Returns the state of `raft top` after an event. `overview` is the cluster status on the screen. */
 export function reduceTop(
@@ -42,8 +35,10 @@ export function reduceTop(
     case 'output':
       return handleOutput(state, event.output, overview);
     case 'action-finished': {
-      const { text, isFailure } = event;
-      return { ...state, pendingAction: undefined, message: { text, isFailure } };
+      // The result of one action must not hide the failure of another.
+      const failure = state.message?.isFailure ? `${state.message.text} ` : '';
+      const message = { text: failure + event.result.text, isFailure: event.result.isFailure || failure !== '' };
+      return { ...state, runningActions: state.runningActions.filter((each) => each !== event.request), message };
     }
     default:
       return assertNever(event, 'event');
@@ -52,8 +47,10 @@ export function reduceTop(
 
 function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
-  // `asked` means that the user has yet to confirm the action.
-  if (state.pendingAction?.phase === 'asked') return handleConfirmation(state, state.pendingAction, key);
+  if (state.pendingAction !== undefined) {
+    const confirmed = getKeyName(key).toLowerCase() === 'y' ? [state.pendingAction] : [];
+    return { ...state, pendingAction: undefined, runningActions: [...state.runningActions, ...confirmed] };
+  }
   if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
   if (page === undefined) return handleGeneralKey(state, key, overview);
@@ -69,11 +66,6 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
     default:
       return assertNever(page.type, 'page');
   }
-}
-
-function handleConfirmation(state: TopState, request: NodeActionRequest, key: Key): TopState {
-  const isConfirmed = key.type === 'text' && key.character.toLowerCase() === 'y';
-  return { ...state, pendingAction: isConfirmed ? { ...request, phase: 'running' } : undefined };
 }
 
 function isBackKey({ type }: Key): boolean {
@@ -151,10 +143,9 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
   const node = findSelectedNode(state, overview);
   const wantsOutput = getKeyName(key) === 'l';
   if (node === undefined) return state;
-  if (state.isLocal)
-    return wantsOutput
-      ? { ...state, page: { type: 'output', top: 0 }, filter: '' }
-      : { ...state, exitReason: 'inspect' };
+  if (state.isLocal && wantsOutput)
+    return clampPageScroll({ ...state, page: { type: 'output', top: Number.POSITIVE_INFINITY }, filter: '' }, overview);
+  if (state.isLocal) return { ...state, exitReason: 'inspect' };
   // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
@@ -173,15 +164,24 @@ function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOver
 
 /** Asks the user to confirm the action bound to `character` for the selected node. */
 function requestAction(state: TopState, character: string, overview: ClusterOverview): TopState {
+  const refuse = (text: string): TopState => ({ ...state, message: { text, isFailure: false } });
   const action = state.canChangeCluster ? ACTIONS_BY_KEY[character] : undefined;
-  if (action === undefined) {
-    const text = `Unknown key ${JSON.stringify(character)}. Press ? for help.`;
-    return { ...state, message: { text, isFailure: false } };
-  }
   const node = findSelectedNode(state, overview);
-  // Only one action runs at a time, because the status line can show only one result.
-  if (node === undefined || state.pendingAction !== undefined) return state;
-  return { ...state, pendingAction: { action, nodeName: getNodeLabel(node), phase: 'asked' } };
+  if (action === undefined) return refuse(`Unknown key ${JSON.stringify(character)}. Press ? for help.`);
+  if (node === undefined) return refuse('No node is selected. Press Esc to clear the filter.');
+  if (state.isPaused) return refuse('The screen is frozen and may be out of date. Press p first.');
+  const nodeName = getNodeLabel(node);
+  const request = { action, nodeName };
+  const busy = state.runningActions.findLast((each) => each.nodeName === nodeName)?.action;
+  // A node that is slow to start or stop can still be stopped or killed.
+  if (busy && (busy === action || !isShutdown(request)))
+    return refuse(`Wait for the ${busy} of ${nodeName} to finish.`);
+  if (node.state === 'stopped' && action !== 'start') return refuse(`${nodeName} is down. Press R to start it.`);
+  if (node.state === 'paused' && !isShutdown(request))
+    return refuse(`${nodeName} is paused: raft cluster resume ${nodeName}`);
+  if (node.state === 'running' && action === 'start') return refuse(`${nodeName} is already running.`);
+  if (node.id === overview.leader && action === 'transfer') return refuse(`${nodeName} is already the leader.`);
+  return { ...state, pendingAction: request };
 }
 
 function getSelectionStep(key: Key): -1 | 0 | 1 {

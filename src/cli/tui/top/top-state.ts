@@ -4,9 +4,17 @@ import type { TerminalSize } from '../screen/line.ts';
 
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
+type StatusMessage = { readonly text: string; readonly isFailure: boolean };
+
 export interface NodeActionRequest {
   readonly action: keyof TopNodeActions;
   readonly nodeName: string;
+}
+
+export const ACTIONS_BY_KEY: Record<string, keyof TopNodeActions> = { S: 'stop', R: 'start', K: 'kill', T: 'transfer' };
+
+export function isShutdown({ action }: NodeActionRequest): boolean {
+  return action === 'stop' || action === 'kill';
 }
 
 /** The last lines of a node's process output. */
@@ -35,10 +43,11 @@ export interface TopState {
   /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;
   readonly isTypingFilter: boolean;
-  /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
-  readonly pendingAction: (NodeActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
+  /** The action that the user has yet to confirm. */
+  readonly pendingAction: NodeActionRequest | undefined;
+  readonly runningActions: readonly NodeActionRequest[];
   /** A status message, shown until the next key press. Unless it reports a failure, it also expires. */
-  readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
+  readonly message: StatusMessage | undefined;
   /** Set when the view closes. `inspect` opens the log inspector, and reopens this view afterwards. */
   readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
@@ -48,7 +57,7 @@ export type TopEvent =
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
-  | { readonly type: 'action-finished'; readonly text: string; readonly isFailure: boolean };
+  | { readonly type: 'action-finished'; readonly request: NodeActionRequest; readonly result: StatusMessage };
 
 export function createTopState(
   size: TerminalSize,
@@ -67,6 +76,7 @@ export function createTopState(
     filter: '',
     isTypingFilter: false,
     pendingAction: undefined,
+    runningActions: [],
     message: undefined,
     exitReason: undefined,
   };

@@ -2,10 +2,12 @@
 
 import type { ReactNode } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
+import { getNodeLabel, isVoter } from '../../../operate/health/describe-overview.ts';
+import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Dialog } from '../screen/components.tsx';
-import { type KeyHelp, renderKeys } from '../screen/keys.ts';
-import { type Line, line, span } from '../screen/line.ts';
-import type { TopState } from './top-state.ts';
+import { renderKeys } from '../screen/keys.ts';
+import { type Line, line, PANEL_FRAME, span, wrapToLines } from '../screen/line.ts';
+import { ACTIONS_BY_KEY, isShutdown, type NodeActionRequest, type TopState } from './top-state.ts';
 
 const ACTION_TEXTS = {
   stop: { verb: 'Stop', running: 'Stopping', effect: 'The node shuts down cleanly and keeps its data.' },
@@ -18,45 +20,49 @@ const ACTION_TEXTS = {
   },
 } as const;
 
-export function Confirmation({ state: { pendingAction } }: { readonly state: TopState }): ReactNode {
-  if (pendingAction?.phase !== 'asked') return null;
+export function Confirmation({ state, overview }: { state: TopState; overview: ClusterOverview }): ReactNode {
+  const { pendingAction, size } = state;
+  if (pendingAction === undefined) return null;
+  const warning = findQuorumWarning(pendingAction, state, overview);
   const { verb, effect } = ACTION_TEXTS[pendingAction.action];
   const keys = renderKeys([
     ['y', pendingAction.action],
     ['n', 'cancel'],
   ]);
-  return <Dialog title={line(`${verb} ${pendingAction.nodeName}?`, 'bold')}>{[[], line(effect), [], keys]}</Dialog>;
+  const text = [line(effect), ...(warning ? wrapToLines(warning, size.columns - PANEL_FRAME.columns, 'fatal') : [])];
+  return <Dialog title={line(`${verb} ${pendingAction.nodeName}?`, 'bold')}>{[[], ...text, [], keys]}</Dialog>;
+}
+
+/** Returns a warning if the action may cost the quorum. Voters that are being stopped already count as down. */
+function findQuorumWarning(request: NodeActionRequest, state: TopState, overview: ClusterOverview): string | undefined {
+  const voters = overview.nodes.filter(isVoter);
+  const up = voters.filter((node) => node.state === 'running').map(getNodeLabel);
+  if (!isShutdown(request) || !up.includes(request.nodeName) || !(overview.canWrite || overview.canElect)) return;
+  const stopping = [request, ...state.runningActions].filter(isShutdown).map(({ nodeName }) => nodeName);
+  const left = up.filter((name) => !stopping.includes(name)).length;
+  if (up.length - left <= overview.toleratedFailures) return;
+  return `Writes ${2 * left > voters.length ? 'may' : 'will'} stop: this leaves ${left} of ${voters.length} voters.`;
 }
 
 /** Renders as many keys as fit in `columns`. */
 export function renderKeyBar({ canChangeCluster }: TopState, columns: number): Line {
-  const actions: readonly KeyHelp[] = [
-    ['S', 'stop'],
-    ['R', 'start'],
-    ['K', 'kill'],
-    ['T', 'transfer'],
+  const keys = [
+    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', l: 'output', i: 'log' }),
+    ...Object.entries(canChangeCluster ? ACTIONS_BY_KEY : {}),
+    ...Object.entries({ '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];
-  const keys: KeyHelp[] = [
-    ['?', 'help'],
-    ['q', 'quit'],
-    ['Enter', 'details'],
-    ['l', 'output'],
-    ['i', 'log'],
-  ];
-  keys.push(...(canChangeCluster ? actions : []), ['/', 'filter'], ['s', 'sort'], ['+ -', 'zoom'], ['p', 'freeze']);
   return renderKeys(keys, columns);
 }
 
 /** Renders what replaces the key hints in the status line, if anything: a prompt, a message or the active modes. */
 export function renderNotice(state: TopState, atMs: number): Line | undefined {
-  const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
+  const { runningActions, message, isPaused, filter, isTypingFilter } = state;
   if (isTypingFilter)
     return [span('/', 'bold'), span(`${filter}_`), span('   Enter applies the filter, Esc clears it', 'dim')];
-  if (pendingAction?.phase === 'running')
-    return line(`${ACTION_TEXTS[pendingAction.action].running} ${pendingAction.nodeName}...`, 'note');
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
+  const progress = runningActions.map(({ action, nodeName }) => `${ACTION_TEXTS[action].running} ${nodeName}...`);
   const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p resumes` : '';
   const filterText = filter === '' ? '' : `Filter ${JSON.stringify(filter)}: Esc clears it`;
-  const text = [frozenText, filterText].filter((part) => part !== '').join('   ');
+  const text = [...progress, frozenText, filterText].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');
 }

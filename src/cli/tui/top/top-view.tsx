@@ -56,7 +56,7 @@ export function renderTopScreen(
   if (page !== undefined)
     return (
       <Page title={line(page.title, 'bold')} page={page} size={size} top={state.page?.top ?? 0} status={notice}>
-        <Confirmation state={state} />
+        <Confirmation state={state} overview={overview} />
       </Page>
     );
   const nodes = filterAndSortNodes(overview, state);
@@ -81,7 +81,7 @@ export function renderTopScreen(
       )}
       <Nodes {...view} />
       {layout.historyHeight > 0 && <History {...view} />}
-      <Confirmation state={state} />
+      <Confirmation state={state} overview={overview} />
     </Screen>
   );
 }
@@ -190,14 +190,15 @@ function History(view: ViewProps): ReactNode {
 function Lanes({ grid, ...view }: ViewProps & { readonly grid: TimeGrid }): ReactNode {
   const { lanesHeight, lanesWidth } = view.layout;
   const [shown, total] = [lanesHeight - 2, view.nodes.length];
+  const { lines, legendOverflow } = renderLanes(view, grid, { columns: lanesWidth - PANEL_FRAME.columns, rows: shown });
   return (
     <Panel
       title={line('Timeline', 'bold')}
-      titleRight={line(shown < total ? `${shown} of ${total} nodes` : '', 'dim')}
+      titleRight={shown < total ? line(`${shown} of ${total} nodes`, 'dim') : legendOverflow}
       axis={renderTimeTicks(grid, lanesWidth - PANEL_FRAME.columns)}
       height={lanesHeight}
     >
-      {(size) => renderLanes(view, grid, size)}
+      {lines}
     </Panel>
   );
 }

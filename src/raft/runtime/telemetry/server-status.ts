@@ -152,8 +152,8 @@ export function describeCoreEvent(event: CoreEvent): string {
 }
 
 function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const groups = [`voters ${formatIds(voters)}`];
-  if (oldVoters !== null) groups.unshift(`voters ${formatIds(oldVoters)}`);
+  const change = oldVoters === null ? '' : `changing from ${formatIds(oldVoters)} to `;
+  const groups = [`voters ${change}${formatIds(voters)}`];
   if (learners.length > 0) groups.push(`learners ${formatIds(learners)}`);
   return groups.join(' and ');
 }

@@ -25,6 +25,12 @@ class Screen {
     this.state = reduceTop(this.state, event, this.overview);
   }
 
+  /** Finishes the oldest running action. */
+  finish(text: string, isFailure = false): void {
+    const [request = { action: 'start', nodeName: 'node3' } as const] = this.state.runningActions;
+    this.tell({ type: 'action-finished', request, result: { text, isFailure } });
+  }
+
   get lines(): readonly string[] {
     return renderRows(renderTopScreen(this.state, this.overview), this.state.size.columns);
   }
@@ -88,9 +94,9 @@ describe('an action', () => {
     screen.press('jK');
     expect(screen.text).toMatch(/╭ Kill node2\? [\s\S]*│ y kill {2}n cancel /);
     screen.press('y');
-    expect(screen.state.pendingAction).toEqual({ action: 'kill', nodeName: 'node2', phase: 'running' });
+    expect(screen.state.runningActions).toEqual([{ action: 'kill', nodeName: 'node2' }]);
     expect(screen.lastLine).toBe('Killing node2...');
-    screen.tell({ type: 'action-finished', text: 'node2 was killed.', isFailure: false });
+    screen.finish('node2 was killed.');
     expect(screen.lastLine).toBe('node2 was killed.');
     screen.press('k');
     expect(screen.lastLine).toContain('? help');
@@ -98,8 +104,8 @@ describe('an action', () => {
 
   it.each(['n', '<enter>', '<esc>', 'q'])('is given up by %s', (key) => {
     const screen = new Screen(HEALTHY);
-    screen.press(`T${key}`);
-    expect(screen.state).toMatchObject({ pendingAction: undefined, exitReason: undefined });
+    screen.press(`jT${key}`);
+    expect(screen.state).toMatchObject({ pendingAction: undefined, runningActions: [], exitReason: undefined });
   });
 
   it('is about the node that was selected when it was asked for', () => {
@@ -107,13 +113,49 @@ describe('an action', () => {
     screen.press('S');
     screen.overview = { ...HEALTHY, nodes: HEALTHY.nodes.slice(1) };
     screen.press('y');
-    expect(screen.state.pendingAction).toMatchObject({ action: 'stop', nodeName: 'node1' });
+    expect(screen.state.runningActions).toEqual([{ action: 'stop', nodeName: 'node1' }]);
   });
 
-  it('waits for the one before', () => {
-    const screen = new Screen(HEALTHY);
-    screen.press('SyjK');
-    expect(screen.state.pendingAction).toEqual({ action: 'stop', nodeName: 'node1', phase: 'running' });
+  it('runs beside others, whose results do not hide its failure', () => {
+    const screen = new Screen({ ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, state: 'stopped' })) });
+    screen.press('RyjRy');
+    expect(screen.lastLine).toBe('Starting node1...   Starting node2...');
+    screen.finish('node1 exited.', true);
+    expect(screen.state.runningActions).toEqual([{ action: 'start', nodeName: 'node2' }]);
+    screen.finish('node2 is running.');
+    expect(screen.lastLine).toBe('node1 exited. node2 is running.');
+  });
+
+  it.each([
+    ['K', 'node1 is down. Press R to start it.', LEADER_DIED],
+    ['S', 'node1 is down. Press R to start it.', LEADER_DIED],
+    ['T', 'node1 is down. Press R to start it.', LEADER_DIED],
+    ['RyR', 'Wait for the start of node1 to finish.', LEADER_DIED],
+    ['R', 'node1 is already running.', HEALTHY],
+    ['T', 'node1 is already the leader.', HEALTHY],
+    ['pK', 'The screen is frozen and may be out of date. Press p first.', HEALTHY],
+    ['GR', 'node3 is paused: raft cluster resume node3', MAJORITY_LOST],
+  ])('is refused after %s: %s', (keys, reason, overview) => {
+    const screen = new Screen(overview);
+    screen.press(keys);
+    expect(screen.state.pendingAction).toBeUndefined();
+    expect(screen.lastLine).toBe(reason);
+  });
+
+  it.each([
+    ['jK', true, LEADER_DIED],
+    ['jS', true, LEADER_DIED],
+    ['SyjK', true, HEALTHY],
+    ['SyK', false, HEALTHY],
+    ['K', false, HEALTHY],
+    ['K', false, MAJORITY_LOST],
+  ])('warns after %s that it costs the quorum: %s', (keys, isWarned, overview) => {
+    const screen = new Screen(overview);
+    screen.press(keys);
+    expect(screen.state.pendingAction).toBeDefined();
+    expect(/Writes \w+ stop:[^│]*\./.exec(screen.text)?.[0]).toBe(
+      isWarned ? 'Writes will stop: this leaves 1 of 3 voters.' : undefined,
+    );
   });
 
   it('does not exist where the cluster can only be looked at', () => {
@@ -195,6 +237,26 @@ describe('from a row to its cause', () => {
     expect(screen.selected).toBe('node2');
   });
 
+  it('l opens at the end of output that the details have loaded', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('<enter>');
+    const long = Array.from({ length: 50 }, (_, i) => `line ${i}`);
+    screen.tell({ type: 'output', output: { nodeName: 'node1', lines: long } });
+    screen.press('l');
+    expect(screen.text).toContain('line 49');
+  });
+
+  it('/ lists no node if none matches', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('/zzz');
+    expect(screen.text).toContain('0 of 3 nodes');
+    expect(screen.selected).toBeUndefined();
+    screen.press('<enter>K');
+    expect(screen.lastLine).toBe('No node is selected. Press Esc to clear the filter.');
+    screen.press('j<enter><esc><esc>');
+    expect(screen.selected).toBe('node1');
+  });
+
   it('i leaves for the inspector, and / shows only what fits', () => {
     const screen = new Screen(HEALTHY);
     screen.press('/node3');
@@ -238,9 +300,9 @@ it('names the system that runs there, and says how many nodes a low screen has',
 it('zooms the lanes with + and -', () => {
   const screen = new Screen(HEALTHY);
   const listTicks = () => /^╰.*? now ╯/m.exec(screen.text)?.[0].match(/-\d+\w/g);
-  expect(listTicks()).toEqual(['-60s', '-30s']);
+  expect(listTicks()).toEqual(['-1m', '-30s']);
   screen.press('--');
-  expect(listTicks()).toEqual(['-180s', '-120s', '-60s']);
+  expect(listTicks()).toEqual(['-3m', '-2m', '-1m']);
   screen.press('+');
   expect(screen.state.zoom).toBe(1);
   screen.press('+++++-');
@@ -249,7 +311,7 @@ it('zooms the lanes with + and -', () => {
 
 it('shows a result until the next key, or until it was there for some seconds', () => {
   const screen = new Screen(HEALTHY);
-  screen.tell({ type: 'action-finished', text: 'node3 is running.', isFailure: false });
+  screen.finish('node3 is running.');
   const { message } = screen.state;
   expect(screen.lastLine).toBe('node3 is running.');
   screen.press('s');

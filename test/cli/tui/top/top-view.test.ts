@@ -5,6 +5,7 @@ import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
 import { formatTopText } from '../../../../src/cli/tui/top/top-text.ts';
 import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
+import { Timeline } from '../../../../src/operate/monitor/timeline/timeline.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
 
@@ -91,4 +92,20 @@ it('escapes control characters from a node', () => {
   const events = HEALTHY.events.map((event) => ({ ...event, message: 'a\u001b[2J\nb' }));
   const rows = frameOf({ ...HEALTHY, events }, 80, 24);
   expect(rows.join('\n')).toMatch(/a\S+\[2J\S+b/);
+});
+
+it('explains every symbol of the lanes on 80 columns', () => {
+  const timeline = new Timeline({ intervalMs: 1_000 });
+  const states = ['running', 'stopped', 'starting', 'running', 'paused', 'running', 'silent'] as const;
+  let overview = HEALTHY;
+  for (const [i, state] of states.flatMap((each) => Array.from({ length: 8 }, () => each)).entries()) {
+    const atMs = HEALTHY.atMs + 1_000 * i;
+    const nodes = HEALTHY.nodes.map((node) => (node.name === 'node3' ? { ...node, state, answeredAtMs: atMs } : node));
+    overview = { ...HEALTHY, atMs, nodes };
+    timeline.add(overview);
+  }
+  const state = createTopState({ columns: 80, rows: 24 }, { canChangeCluster: true });
+  const text = renderRows(renderTopScreen(state, overview, timeline), 80).join('\n');
+  for (const item of ['─ follower', '■ leader', 'x down', '= paused', '? no answer', '. starting'])
+    expect(text.slice(text.indexOf('╭ Timeline'))).toContain(item);
 });
