@@ -96,7 +96,7 @@ function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
   return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${itIs} running.`;
 }
 
-/** Describes nodes that sent no status, grouped by failure: `node1 is paused, node2 and node3 are down`. */
+/** Describes nodes that sent no status, grouped by failure: `node1 is paused; node2 and node3 are down`. */
 export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
   // A node with an error message of its own gets its own group.
   const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined =>
@@ -106,24 +106,25 @@ export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
   return [...new Set(nodes.map(getGroupKey))]
     .map((key) => {
       const group = nodes.filter((node) => getGroupKey(node) === key);
-      return `${formatNodeNames(group)} ${describeProbeFailure(group)}`;
+      return `${formatNodeNames(group)} ${describeProbeFailure(group, { isInList: true })}`;
     })
-    .join(', ');
+    .join('; ');
 }
 
 /** Describes nodes with the same kind of failure, as a phrase to follow their names: `are down`. */
-export function describeProbeFailure(nodes: readonly ObservedNode[]): string {
+export function describeProbeFailure(nodes: readonly ObservedNode[], { isInList = false } = {}): string {
   const probeFailure = nodes[0]?.probeFailure;
   const [isSingular, reason] = [nodes.length === 1, probeFailure?.reason ?? ''];
+  const detail = isInList ? ` (${reason})` : `: ${reason}`;
   const are = isSingular ? 'is' : 'are';
   const doNot = isSingular ? 'does not' : 'do not';
   switch (probeFailure?.type) {
     case 'stopped':
-      return isSingular && reason !== '' ? `is down: ${reason}` : `${are} down`;
+      return isSingular && reason !== '' ? `is down${detail}` : `${are} down`;
     case 'paused':
       return `${are} paused`;
     case 'starting':
-      return `${are} starting${isSingular ? `: ${reason}` : ''}`;
+      return `${are} starting${isSingular ? detail : ''}`;
     case 'incompatible':
       return `${isSingular ? 'runs' : 'run'} the first release`;
     case 'silent':

@@ -177,7 +177,7 @@ describe('a cluster of three', () => {
     expect(status).toMatchObject({
       code: 69,
       stdout: expect.stringContaining(
-        `node1 and node2 are paused, and 2 of 3 voters are needed.\n  raft cluster resume node1 node2 --dir ${cluster.dir}`,
+        `node1 and node2 are paused. A quorum needs 2 of 3 voters.\n  raft cluster resume node1 node2 --dir ${cluster.dir}`,
       ),
     });
     expect([69, 75]).toContain(write.code);
