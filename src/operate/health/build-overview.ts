@@ -20,7 +20,7 @@ import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quoru
 export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
   const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
-  const events = mergeNodeEvents(nodes);
+  const events = mergeNodeEvents(observation);
   const writes = classifyWrites(observation);
   return {
     atMs,

@@ -1,20 +1,28 @@
 import { formatDuration } from '../../lib/text/format.ts';
+import type { NodeId } from '../../raft/model/brands.ts';
 import type { ServiceEvent } from '../../raft/stats.ts';
-import type { ObservedNode } from './observation.ts';
+import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
 export const OVERVIEW_EVENTS_MAX = 50;
 
+type Members = Extract<ServiceEvent, { type: 'configuration' }>;
+
 /** Merges all nodes' events, newest first. Every node reports a new leader or configuration, but it is listed once. */
-export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
-  const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
+export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly ClusterEvent[] {
+  const getName = (id: string): string => [...nodes, ...knownNodes].find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
     (node.report?.stats.events ?? []).flatMap((event, i, nodeEvents): readonly ClusterEvent[] => {
-      const message = shouldListEvent(event, nodeEvents.slice(0, i)) ? describeServiceEvent(event, getName) : undefined;
+      if (event.type === 'configuration') {
+        const previous = nodeEvents.slice(0, i).findLast((each) => each.type === 'configuration');
+        return [toMembershipEvent(event, previous ?? event, getName)];
+      }
+      const message = shouldListEvent(event, nodeEvents.slice(0, i)) ? describeServiceEvent(event) : undefined;
       if (message === undefined) return [];
       const { atMs } = event;
       const base = { atMs, node: node.name, type: toClusterEventType(event), message };
       if (event.type === 'leader') return [{ ...base, node: getName(event.leaderId), term: event.term }];
+      if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
       const nextLeaderEvent = nodeEvents.slice(i + 1).find(({ type }) => type === 'leader');
@@ -23,19 +31,40 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
       return [{ ...base, ...leaderlessField, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
-  const listedMessages = new Set<string>();
-  const isFirstOccurrence = ({ type, message, term }: ClusterEvent): boolean => {
-    // Only configuration events and elections (the events with a term) can be duplicates.
-    if (type !== 'configuration' && term === undefined) return true;
-    const isNew = !listedMessages.has(message);
-    listedMessages.add(message);
-    return isNew;
-  };
+  const listedKeys = new Set<string>();
   return [...events, ...nodes.flatMap(listHealingEvents)]
     .sort((a, b) => a.atMs - b.atMs)
-    .filter(isFirstOccurrence)
+    .filter((event) => !listedKeys.has(getEventKey(event)) && listedKeys.add(getEventKey(event)))
     .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
+}
+
+/** Identifies an event. Every node reports an election or a configuration, each at its own time. */
+export function getEventKey({ atMs, node, message, term, index }: ClusterEvent): string {
+  if (index !== undefined) return `configuration ${index}`;
+  return term === undefined ? `${atMs} ${node} ${message}` : message;
+}
+
+/** Names the members that changed. If that is unknown, lists all members. */
+function toMembershipEvent(event: Members, previous: Members, getName: (id: string) => string): ClusterEvent {
+  const { atMs, type, index, voters, learners } = event;
+  const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
+  const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
+  if (first === undefined) {
+    const names = [...learners.map((id) => `${getName(id)} (learner)`), ...voters.map(getName).sort()];
+    return { atMs, node: '', type, message: `members are now ${names.join(', ')}`, index };
+  }
+  const rest = others.map((id) => `; ${getName(id)} ${describeChange(id, previous, event)}`).join('');
+  return { atMs, node: getName(first), type, message: describeChange(first, previous, event) + rest, index };
+}
+
+function describeChange(id: NodeId, previous: Members, event: Members): string | undefined {
+  // During joint consensus (§6), a member keeps its old role.
+  const [wasVoter, isVoter] = [previous, event].map(({ oldVoters, voters }) => (oldVoters ?? voters).includes(id));
+  if (isVoter !== event.voters.includes(id)) return isVoter ? 'is leaving the voters' : 'is becoming a voter';
+  if (isVoter) return wasVoter ? undefined : 'became a voter';
+  if (!event.learners.includes(id)) return 'was removed';
+  return wasVoter || !previous.learners.includes(id) ? 'became a learner' : undefined;
 }
 
 function listHealingEvents({ name: node, report }: ObservedNode): readonly ClusterEvent[] {
@@ -79,7 +108,7 @@ function toClusterEventType({ type }: ServiceEvent): ClusterEvent['type'] {
 }
 
 /** Returns the message for an event, or undefined if another event already covers it. */
-function describeServiceEvent(event: ServiceEvent, getName: (id: string) => string): string | undefined {
+function describeServiceEvent(event: Exclude<ServiceEvent, Members>): string | undefined {
   switch (event.type) {
     case 'started':
       return 'started';
@@ -88,18 +117,6 @@ function describeServiceEvent(event: ServiceEvent, getName: (id: string) => stri
     case 'role':
       if (event.role === 'pre-candidate') return 'lost contact with the leader';
       return event.previous === 'leader' ? `stepped down: ${event.reason}` : undefined;
-    case 'configuration': {
-      const formatNames = (ids: readonly string[]) =>
-        ids
-          .map(getName)
-          .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
-          .join(', ');
-      const voters = formatNames(event.voters);
-      const learners = event.learners.length === 0 ? '' : `; learners ${formatNames(event.learners)}`;
-      return event.oldVoters === null
-        ? `members are now ${voters}${learners}`
-        : `members are changing from ${formatNames(event.oldVoters)} to ${voters}${learners}`;
-    }
     case 'caughtUp':
       return 'recovered its lost entries';
     case 'outdated':

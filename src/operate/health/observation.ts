@@ -117,6 +117,8 @@ export interface Observation {
   /** The last error of each local node that is in a restart loop, by node id. */
   readonly lastErrors: ReadonlyMap<string, string>;
   readonly duplicateProcesses: readonly DuplicateProcess[];
+  /** Includes nodes that have been removed, whose ids still appear in events. */
+  readonly knownNodes: readonly KnownNode[];
 }
 
 /** Whether a majority follows a leader, even if that leader does not respond to this host. */
@@ -210,6 +212,7 @@ export function buildObservation(
     userCuts,
     lastErrors,
     duplicateProcesses,
+    knownNodes,
   };
 }
 

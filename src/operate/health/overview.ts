@@ -185,7 +185,7 @@ export interface Problem {
 
 export interface ClusterEvent {
   readonly atMs: number;
-  /** The name of the node that the event is about. */
+  /** The name of the node that the event is about; empty if it is about the whole cluster. */
   readonly node: string;
   /**
    * The kind of event. `answers`: this host saw the node exit, stop responding or respond again. `role`: a node
@@ -198,6 +198,8 @@ export interface ClusterEvent {
   readonly state?: NodeOverview['state'];
   /** The new term, if the node became leader. */
   readonly term?: number;
+  /** The log index of the configuration, if the members changed. Missing in recordings of earlier releases. */
+  readonly index?: number;
   /** The length of the pause, if the process was paused until this event. */
   readonly pausedMs?: number;
   /** If the node restarted, how long it was out of contact with all peers. */

@@ -1,4 +1,4 @@
-import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
+import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { findNodeStateSinceMs } from './timeline/phase.ts';
@@ -19,6 +19,8 @@ export class ClusterEventHistory {
   update(overview: ClusterOverview): readonly ClusterEvent[] {
     for (const event of overview.events) {
       const key = getEventKey(event);
+      // An event names no node once the nodes have forgotten the previous configuration. Keep the text that does.
+      if (event.node === '' && this.#eventsByKey.get(key)?.node) continue;
       // Several nodes may report the same event. Keep the earliest time.
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
       this.#eventsByKey.set(key, { ...event, atMs });
@@ -83,9 +85,4 @@ function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeO
     case 'incompatible':
       return undefined;
   }
-}
-
-/** Returns the deduplication key. It omits node and time for an event with a term, which every node reports. */
-function getEventKey({ atMs, node, message, term }: ClusterEvent): string {
-  return term === undefined ? `${atMs} ${node} ${message}` : message;
 }

@@ -71,3 +71,14 @@ it('names the command that killed a node, even if it is recorded after the exit'
 
   expect(told(seen.update(at(3, [], killed)))).toEqual(['0.5 node3 was killed with raft top']);
 });
+
+it('lists a configuration once, with the best text that it has had', () => {
+  const seen = new ClusterEventHistory();
+  const event = { atMs: START_MS, type: 'configuration', index: 7, message: 'became a voter' } as const;
+  seen.update(at(0, [{ ...event, node: '127.0.0.1:7603' }]));
+  seen.update(at(1, [{ ...event, node: 'node4' }]));
+
+  expect(told(seen.update(at(2, [{ ...event, node: '', message: 'voters are node4' }])))).toEqual([
+    '0 node4 became a voter',
+  ]);
+});

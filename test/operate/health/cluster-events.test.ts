@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest';
+import { mergeNodeEvents } from '../../../src/operate/health/cluster-events.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
+import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
+import type { ServiceEvent } from '../../../src/raft/stats.ts';
+import { threeNodes } from './reports.ts';
+
+/** Each digit of `voters`, `learners` and `oldVoters` is a node id. */
+function configuration(index: number, voters: string, learners = '', oldVoters?: string): ServiceEvent {
+  const toIds = (digits: string) => [...digits].map((id) => nodeId(id));
+  const members = { voters: toIds(voters), learners: toIds(learners), oldVoters: oldVoters ? toIds(oldVoters) : null };
+  return { type: 'configuration', atMs: index, index: logIndex(index), ...members };
+}
+
+/** Node 1 reports `events`, and node 2 a little later. Node 4 is known by name, but is no longer polled. */
+function listEvents(...events: readonly ServiceEvent[]): readonly string[] {
+  const later = events.map((event) => ({ ...event, atMs: event.atMs + 100 }));
+  const results = threeNodes({ 1: { stats: { events } }, 2: { stats: { events: later } } });
+  const knownNodes = [{ id: '4', name: 'node4', url: 'http://127.0.0.1:4' }];
+  return mergeNodeEvents(buildObservation(results, { knownNodes }, 1_000))
+    .map(({ node, message }) => `${node}|${message}`)
+    .reverse();
+}
+
+it('names the member that changed, even if the members are the same as earlier', () => {
+  expect(
+    listEvents(
+      configuration(1, '123'),
+      configuration(2, '123', '4'),
+      configuration(3, '1234', '', '123'),
+      configuration(4, '1234'),
+      configuration(5, '123', '', '1234'),
+      configuration(6, '123'),
+      { type: 'removed', atMs: 7, index: logIndex(6) },
+    ),
+  ).toEqual([
+    '|members are now node1, node2, node3',
+    'node4|became a learner',
+    'node4|is becoming a voter',
+    'node4|became a voter',
+    'node4|is leaving the voters',
+    'node4|was removed',
+  ]);
+});
+
+it('names every member of a change of several', () => {
+  expect(listEvents(configuration(1, '124', '3', '123'), configuration(2, '124', '3'))).toEqual([
+    'node4|is becoming a voter; node3 is leaving the voters',
+    'node4|became a voter; node3 became a learner',
+  ]);
+});
