@@ -53,7 +53,7 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   const [, zone] = ZONE_NAME_PATTERN.exec(normalized) ?? [];
   if (zone !== undefined)
     throw createUsageError(`The time zone ${zone} in "${text}" is ambiguous.`, [OFFSET_SUGGESTION]);
-  throw createUsageError(`Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`);
+  throw createUsageError(`Expected ${what}, such as 2026-12-21T14:05 or 15m (ago), not "${text}".`);
 }
 
 /** Parses a time to search for in a log. A bare time of day is on the day of `currentEntryMs`. Errors: `usage`. */

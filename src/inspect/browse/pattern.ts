@@ -22,7 +22,8 @@ export class TimeLimitedPattern {
     try {
       this.#context = createContext({ pattern: new RegExp(source, 'u'), everywhere: new RegExp(source, 'gu') });
     } catch (error) {
-      const reason = getErrorMessage(error);
+      // Omit the quoted pattern: a long one would push the reason off the screen.
+      const reason = getErrorMessage(error).replace(`/${source}/u: `, '');
       throw new RaftError('usage', reason, { cause: error });
     }
   }

@@ -66,8 +66,6 @@ export class RowIndex {
   #areIndexesAscending = true;
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
-  /** All damage except the zeros of preallocated file space. Only this damage is counted and searched. */
-  #reportedDamages: DamagedRow[] = [];
   #segments: SegmentStart[] = [];
   readonly #overwrites = new OverwriteTracker();
   #largestOffset = 0;
@@ -101,7 +99,7 @@ export class RowIndex {
   }
 
   get damageCount(): number {
-    return this.#reportedDamages.length;
+    return this.#damages.length;
   }
 
   get extent(): RowExtent {
@@ -148,12 +146,13 @@ export class RowIndex {
     this.#skippedCount++;
   }
 
+  /** Preallocated zeros get no row: every crash leaves them, and the last row should be the last entry. */
   addDamage(problem: Problem): void {
+    if (isPreallocated(problem)) return;
     const shouldKeepDetail = this.#damages.length < DAMAGES_DESCRIBED_MAX;
     const detail = shouldKeepDetail ? problem.detail : 'no details: the log has too many damaged ranges';
     const damage = { row: this.rowCount, problem: { ...problem, detail } };
     this.#damages.push(damage);
-    if (!isPreallocated(problem)) this.#reportedDamages.push(damage);
     this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#raftIndexes.at(damage.row - 1));
   }
 
@@ -164,7 +163,6 @@ export class RowIndex {
     this.#raftIndexes.truncate(rowCount);
     this.#terms.truncate(rowCount);
     this.#damages = this.#damages.filter(({ row }) => row < rowCount);
-    this.#reportedDamages = this.#reportedDamages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
     for (const row of this.#earlierParts.keys()) if (row >= rowCount) this.#earlierParts.delete(row);
     this.#skippedCount = skippedCount;
@@ -204,7 +202,7 @@ export class RowIndex {
     };
   }
 
-  /** Whether any row in `[from, to)` is damaged. Preallocated zeros do not count. */
+  /** Whether any row in `[from, to)` is damaged. */
   hasDamage(from: number, to: number): boolean {
     return (this.findNextDamage(from - 1) ?? to) < to;
   }
@@ -242,11 +240,11 @@ export class RowIndex {
   }
 
   findNextDamage(row: number): number | undefined {
-    return this.#reportedDamages[countDamagesBefore(this.#reportedDamages, row + 1)]?.row;
+    return this.#damages[countDamagesBefore(this.#damages, row + 1)]?.row;
   }
 
   findPreviousDamage(row: number): number | undefined {
-    return this.#reportedDamages[countDamagesBefore(this.#reportedDamages, row) - 1]?.row;
+    return this.#damages[countDamagesBefore(this.#damages, row) - 1]?.row;
   }
 
   findNextTermChange(row: number): number | undefined {

@@ -27,5 +27,6 @@ export function describeCondition(condition: Condition): string {
   if ('lock' in condition) return `lock ${JSON.stringify(condition.lock)} is held with token ${condition.token}`;
   const key = JSON.stringify(condition.key);
   if ('exists' in condition) return `${key} ${condition.exists ? 'exists' : 'does not exist'}`;
-  return 'index' in condition ? `${key} has index ${condition.index}` : `${key} is ${JSON.stringify(condition.value)}`;
+  if ('index' in condition) return `${key} was last written at index ${condition.index}`;
+  return `${key} is ${JSON.stringify(condition.value)}`;
 }

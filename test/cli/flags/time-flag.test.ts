@@ -94,7 +94,7 @@ it.each([
   '2026-12-21T14:05Z later',
 ])('refuses "%s"', (text) => {
   expect(() => parseTime(text)).toThrow(
-    `Expected a time, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`,
+    `Expected a time, such as 2026-12-21T14:05 or 15m (ago), not "${text}".`,
   );
 });
 

@@ -107,7 +107,7 @@ describe('the frames of the inspector', () => {
     for (const name of names) {
       const path = fixturePath(`damaged-log/${name}`);
       const inspected = await Inspected.open(path, { columns: 100, rows: 24 }, name);
-      // Zeros that every crash leaves are no damage to go to.
+      // Zeros that every crash leaves are not damage, and have no row.
       await inspected.press(name === 'zero-tail.log' ? 'G' : 'e');
       expectFrame(`damaged-${basename(name, '.log')}`, inspected.frame);
     }

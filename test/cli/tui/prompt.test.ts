@@ -70,7 +70,7 @@ describe('a time after :', () => {
     }
     await screen.press(':2999-01-01<enter>');
     await screen.search();
-    expect(screen.frame).toContain('No entry since 2999-01-01.');
+    expect(screen.frame).toContain('No entry was written at or after 2999-01-01.');
     screen.close();
   });
 

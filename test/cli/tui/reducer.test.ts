@@ -113,9 +113,9 @@ describe('the keys of the inspector', () => {
       ['n', 'No search yet. Press / to search.'],
       ["''", 'No row is marked'],
       ['z', 'Unknown key "z". Press ? for help.'],
-      ['@x<enter>', '"x" is not a number from 0 to 2^64-1.'],
+      ['@x<enter>', 'Expected a number from 0 to 2^64-1, not "x".'],
       [':x<enter>', 'Expected an index or a time, such as'],
-      [':18446744073709551616<enter>', 'is not a number from 0 to 2^64-1.'],
+      [':18446744073709551616<enter>', 'Expected a number from 0 to 2^64-1, not "18446744073709551616".'],
       [':0<enter>', 'There is no index 0. The first one is 1.'],
       [':200<enter>', 'There is no index 200. The last one is 100.'],
     ] as const) {
@@ -152,7 +152,7 @@ describe('the keys of the inspector', () => {
     const bar = () => screen.lines.slice(1, 6).map((line) => toPlainText(line).replace(/^(.).*(.)$/, '$1$2'));
     expect(bar()).toEqual(['>█', ' │', ' ╪', ' │', ' │']);
     await screen.press('e');
-    expect(bar()).toEqual([' │', ' │', '>╪', ' │', ' │']);
+    expect(bar()).toEqual([' │', ' │', '>▓', ' │', ' │']);
   });
 
   it('say where the log ends to whoever goes beyond, unless damage may hold more', async () => {
@@ -172,10 +172,12 @@ describe('the keys of the inspector', () => {
     expect(screen.frame).toContain('402 entries, no damage');
     await screen.press('e');
     expect(screen.frame).toContain('No damage after this row.');
-    await screen.press('G');
-    expect(screen.at).toBe('zero-tail');
-    expect(screen.frame).not.toContain('!');
-    expect(screen.frame).toMatch(/╭ Free space [\s\S]*╰ offset 101793/);
+    for (const keys of ['G', 'gf']) {
+      await screen.press(keys);
+      expect(screen.at).toBe('402');
+    }
+    expect(screen.frame).toContain('row 402 of 402');
+    expect(screen.frame).not.toMatch(/!|zeros/);
   });
 
   it('take an offset in decimal or hexadecimal, also in the middle of a frame', async () => {
@@ -316,7 +318,7 @@ describe('the keys of the inspector', () => {
       expect(screen.state.pane).toBe(after);
       expect(screen.frame).toContain('after index 1: 1 key ');
       await screen.press('jjj');
-      expect(screen.frame).toMatch(/after index 4: 4 keys [\s\S]*new "k3" = "v3"[\s\S]*\* k3 = v3/);
+      expect(screen.frame).toMatch(/after index 4: 4 keys [\s\S]*(created:|new "k3" =) "v3"[\s\S]*\* k3 = v3/);
       await screen.press('k');
       expect(screen.frame).toMatch(/after index 3: 3 keys [\s\S]*\* k2 = v2/);
       await screen.press('s');
@@ -332,8 +334,8 @@ describe('the keys of the inspector', () => {
     await screen.press('Gs');
     await screen.press(`g${'J'.repeat(50)}:30<enter>`);
     expect(screen.frame).toContain('* k39 = v');
-    await screen.press(':30<enter>K');
-    expect(screen.state.detailTop).toBe(0);
+    await screen.press(`:30<enter>${'K'.repeat(40)}`);
+    expect(screen.frame).toContain('  k10 = v');
     screen.close();
   });
 

@@ -97,12 +97,12 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(/4 entries, no damage ╮$/m);
 
     terminal.type('s');
-    await terminal.shows(/after index 4: 4 keys [\s\S]*new "last" = "4"/);
+    await terminal.shows(/after index 4: 4 keys [\s\S]*\* last = 4/);
     terminal.type('k');
     append(4, [5, 'put later 5']);
     await terminal.shows((text) => at(3).test(text) && text.includes('row 3 of 5'));
     terminal.type('f');
-    await terminal.shows(/after index 5: 5 keys [\s\S]*new "later" = "5"/);
+    await terminal.shows(/after index 5: 5 keys [\s\S]*\* later = 5/);
     terminal.type('q');
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
   });

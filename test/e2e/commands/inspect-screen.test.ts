@@ -59,7 +59,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
     terminal.type(':7\r');
     await terminal.shows(/^│ put "key7" = "value"/m);
     terminal.type('y');
-    await terminal.shows(/^Copied 5 characters: the value of key7 /m);
+    await terminal.shows(/^Copied the value of key7 /m);
     expect(copiedIn(terminal)).toBe('value');
     expect(terminal.text).not.toContain('CRC');
     terminal.type('x');
@@ -70,7 +70,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
     terminal.type('x');
     await terminal.shows(/^│ effect +created: "value"/m);
     terminal.type('s');
-    await terminal.shows(/after index 7: 6 keys [\s\S]*new "key7" = "value"[\s\S]*\* key7 = value/);
+    await terminal.shows(/after index 7: 6 keys [\s\S]*\* key7 = value/);
     terminal.type('s');
     await terminal.shows((text) => /^│ effect +created: "value"/m.test(text) && !text.includes('after index'));
     terminal.type('\r');

@@ -38,7 +38,8 @@ async function indexOf(location: LogLocation): Promise<RowIndex> {
 }
 
 async function expectAsReadLog(location: LogLocation): Promise<void> {
-  const rows = (await collect(readLog(location))).map(rowOf);
+  const items = (await collect(readLog(location))).map(rowOf);
+  const rows = items.filter((row) => row.type === 'entry' || !isPreallocated(row));
   const index = await indexOf(location);
   expect(rowsOf(index)).toEqual(rows);
   expectLookups(index, rows);
@@ -46,7 +47,7 @@ async function expectAsReadLog(location: LogLocation): Promise<void> {
 
 /** Every lookup, from every row, against a plain search. */
 function expectLookups(index: RowIndex, rows: readonly IndexedRow[]): void {
-  const damages = rows.flatMap((row, i) => (row.type === 'damage' && !isPreallocated(row) ? [i] : []));
+  const damages = rows.flatMap((row, i) => (row.type === 'damage' ? [i] : []));
   const changes = rows.flatMap((row, i) => {
     const before = rows.slice(0, i).findLast(({ type }) => type === 'entry');
     return row.type === 'entry' && (before?.type !== 'entry' || before.term !== row.term) ? [i] : [];

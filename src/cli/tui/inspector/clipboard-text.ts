@@ -7,9 +7,9 @@ import { renderIndentedJson } from '../../../inspect/entry/preview.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
+import { measureText, truncateToWidth } from '../screen/text-width.ts';
 import { listKeyOperations } from './history-loader.ts';
 import type { InspectorState } from './inspector-state.ts';
-import { formatCountWithNoun } from './list-view.ts';
 
 /** Text to copy to the clipboard. `label` names it in the status line, such as "the command". */
 export interface ClipboardText {
@@ -48,10 +48,11 @@ export async function readClipboardText(
 }
 
 /** Describes what was copied. Copying uses the escape sequence OSC 52, so the text also names the required setting. */
-export function describeCopyResult(copied: ClipboardText | undefined): string {
+export function describeCopyResult(copied: ClipboardText | undefined, columns: number): string {
   if (copied === undefined) return 'Nothing to copy here.';
-  const length = formatCountWithNoun(copied.text.length, 'character');
   const requirement =
     process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
-  return `Copied ${length}: ${escapeControlCharacters(copied.label)} (${requirement})`;
+  const result = `Copied ${escapeControlCharacters(copied.label)}`;
+  const room = Math.max('Copied…'.length, columns - ` (${requirement})`.length);
+  return `${measureText(result) <= room ? result : `${truncateToWidth(result, room - 1)}…`} (${requirement})`;
 }

@@ -40,8 +40,8 @@ export function describeEntry(index: bigint, entry: EntryContent, members: Membe
 }
 
 function formatHeadline(index: bigint, payload: AnyPayload, members: MemberHistory): string {
-  if (payload.kind === 'noop') return 'noop: a new leader writes it to commit earlier entries';
-  if (payload.kind === 'level') return `level ${payload.level}: older versions cannot read later entries`;
+  if (payload.kind === 'noop') return 'noop: a new leader starts its term with this empty entry';
+  if (payload.kind === 'level') return `feature level ${payload.level}: older versions cannot read later entries`;
   if (payload.kind === 'unknown') return `unknown kind ${payload.kindByte}: this version cannot apply it`;
   return members.describe(index, payload, FIELD_CHARACTERS_MAX) || getPayloadKind(payload);
 }

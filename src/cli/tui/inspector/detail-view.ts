@@ -8,7 +8,6 @@ import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
 import {
   EMPTY_LINE,
@@ -78,7 +77,7 @@ export function renderDetailPane(
   }
   const body = text ?? dump;
   const lineCount = headerLines.length + body.lineCount;
-  const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
+  const firstLine = Math.max(0, Math.min(state.detailTop, lineCount - rows));
   const shownHeader = headerLines.slice(firstLine, firstLine + rows);
   const firstBodyLine = Math.max(0, firstLine - headerLines.length);
   const lines = [...shownHeader, ...body.renderRange(firstBodyLine, firstBodyLine + rows - shownHeader.length)];
@@ -151,8 +150,8 @@ function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string
   const { rows, columns } = size;
   const command = wrapShellCommand(`raft log verify ${quoteShellArg(name)}   # shows what to do`, columns);
   const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.`, columns, 'bold');
-  const effect = isPreallocated(row) ? [] : wrapField('effect', describeDamageEffect(row), columns);
-  const advice = isPreallocated(row) ? [] : command.map((text) => line(text, 'kind'));
+  const effect = wrapField('effect', describeDamageEffect(row), columns);
+  const advice = command.map((text) => line(text, 'kind'));
   const place = [renderField('offset', `${row.offset}`), renderField('size', pluralize(row.length, 'byte'))];
   // A low pane needs its rows for the dump.
   const fields = rows < DETAIL_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
@@ -203,7 +202,7 @@ function colourFieldName(text: string): Line {
 }
 
 function formatTitle(row: IndexedRow, indexName: IndexName): string {
-  if (row.type === 'damage') return isPreallocated(row) ? 'Free space' : `Damage: ${row.kind}`;
+  if (row.type === 'damage') return `Damage: ${row.kind}`;
   return indexName === 'index' ? `Entry ${row.index}, term ${row.term}` : `Revision ${row.index}`;
 }
 

@@ -137,7 +137,7 @@ function handleSearchEnded(
 
 /** Describes a failed search. The pattern comes last, because a narrow screen truncates the end. */
 function describeNoMatch(search: RunningSearch): string {
-  if ('time' in search) return `No entry since ${search.time}.`;
+  if ('time' in search) return `No entry was written at or after ${search.time}.`;
   const { pattern, direction } = search;
   const where = direction === 'forward' ? 'below (N searches up)' : 'above (n searches down)';
   return `No match ${where}: /${pattern}/`;
@@ -224,11 +224,8 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
       return { ...state, exitReason: 'quit' };
     case 'enter':
       return scrollToCursor({ ...state, pane: getNextPane(state), detailTop: 0 }, log);
-    case 'escape': {
-      // Esc stops the filter's scan if it is still running (`scannedFraction` is set). The filter itself stays.
-      const filter = state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined };
-      return { ...state, search: undefined, pendingJump: undefined, filter };
-    }
+    case 'escape':
+      return handleEscape(state, log);
     case ':':
       return { ...state, prompt: { type: 'index', text: '' } };
     case '@':
@@ -269,6 +266,16 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
       if (key.type !== 'text') return state;
       return { ...state, message: `Unknown key ${JSON.stringify(key.character)}. Press ? for help.` };
   }
+}
+
+/** Stops a search, a jump or the filter's scan; the filter itself stays. If none is running, returns to the list. */
+function handleEscape(state: InspectorState, log: RowLookup): InspectorState {
+  const { search, pendingJump, filter, pane } = state;
+  const isScanning = filter?.scannedFraction !== undefined && !filter.isStopped;
+  if (search === undefined && pendingJump === undefined && !isScanning)
+    return pane === 'detail' ? scrollToCursor({ ...state, pane: 'split', detailTop: 0 }, log) : state;
+  const stoppedFilter = isScanning ? { ...filter, isStopped: true } : filter;
+  return { ...state, search: undefined, pendingJump: undefined, filter: stoppedFilter };
 }
 
 /** Shows or hides the key-value view. If showing the view opened the lower pane, hiding the view closes that pane. */
@@ -369,7 +376,7 @@ function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLoo
   // After `:`, anything that is not a number is taken as a time.
   if (number === undefined && type === 'index' && !INTEGER_PATTERN.test(text))
     return startSearch(state, { time: text.trim(), fromRow: state.cursor });
-  if (number === undefined) return { ...state, message: `"${text}" is not a number from 0 to 2^64-1.` };
+  if (number === undefined) return { ...state, message: `Expected a number from 0 to 2^64-1, not "${text}".` };
   if (type === 'index') return jumpToIndex(state, number, log);
   return jumpIfFound(state, log.findRowByOffset(Number(number), state.cursor), 'The log is empty.', log);
 }

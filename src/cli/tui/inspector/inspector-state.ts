@@ -43,6 +43,8 @@ export interface ListFilter {
 
 /** Measurements of a rendered screen, which the reducer needs to handle keys. */
 export interface ScreenMetrics {
+  /** Negative if the key-value state opens at a changed key, so that the keys above it can be scrolled into view. */
+  readonly detailTopMin: number;
   /** How far the detail pane or the key-value state can scroll, whichever is further. */
   readonly detailTopMax: number;
   readonly detailFormat: DetailFormat;
@@ -146,7 +148,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     pane: 'split',
     chosenFormat: undefined,
     detailTop: 0,
-    screenMetrics: { detailTopMax: 0, detailFormat: 'text', commandWidthMax: 0, hasTimestamps: false },
+    screenMetrics: { detailTopMin: 0, detailTopMax: 0, detailFormat: 'text', commandWidthMax: 0, hasTimestamps: false },
     commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,

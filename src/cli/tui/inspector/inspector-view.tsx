@@ -6,7 +6,6 @@ import type { IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { isPreallocated } from '../../../logfmt/damage.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
 import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys } from '../screen/keys.ts';
 import { type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
@@ -21,11 +20,11 @@ import {
   type RunningSearch,
   type ScreenMetrics,
 } from './inspector-state.ts';
-import { findRow, formatCountWithNoun, renderEntryList } from './list-view.ts';
+import { findRow, formatCountWithNoun, getDamageStyle, renderEntryList } from './list-view.ts';
 import { renderTerms } from './log-map.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
-import { renderKvPane } from './state-view.ts';
+import { type KvPane, renderKvPane } from './state-view.ts';
 
 type PanelContent = Parameters<typeof Panel>[0];
 
@@ -70,7 +69,7 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
   const { pane, isWide, side } = computeInspectorLayout(state);
   const { detail, kvPane, overviews = [] } = renderPanes(state, data);
   const sideSize = isWide ? { height: side.rows + PANEL_FRAME.rows } : { width: side.columns + PANEL_FRAME.columns };
-  const sides = kvPane ? [{ title: line(kvPane.title, 'bold'), children: kvPane.lines, ...sideSize }] : overviews;
+  const sides = kvPane ? [{ ...buildKvPanel(kvPane), ...sideSize }] : overviews;
   const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor)) : []), ...sides];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
   return { size, helpTop, isWide, list, details, ...renderStatusBar(state) };
@@ -84,14 +83,20 @@ function renderPanes(state: InspectorState, data: InspectorData) {
   const rows = overviews.reduce((free, { height }) => free - height, detailRows);
   return {
     detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns, canSplit }),
-    kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop, isBelowDetail: isWide }),
+    kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop, hasDetail: columns > 0 }),
     overviews,
   };
 }
 
+function buildKvPanel({ title, lines, lineCount }: KvPane): PanelContent {
+  const hiddenCount = lineCount - lines.length;
+  const scrollHint = hiddenCount > 0 ? `${formatCountWithNoun(hiddenCount, 'more line')}: J K scroll` : '';
+  return { title: line(title, 'bold'), children: lines, footer: line(scrollHint, 'dim') };
+}
+
 function buildDetailPanels(detail: DetailPane, row: IndexedRow | undefined): readonly PanelContent[] {
   const { title, lines, lineCount, location = '', dump } = detail;
-  const tone = row?.type === 'damage' && !isPreallocated(row) ? (row.fatal ? 'fatal' : 'note') : 'dim';
+  const tone = row?.type === 'damage' ? getDamageStyle(row) : 'dim';
   const panel = { title: line(title, tone === 'dim' ? 'bold' : tone), tone, children: lines } as const;
   const footer = line(location, 'dim');
   const isFrame = row?.type === 'entry' && row.segment.format === undefined;
@@ -134,11 +139,13 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
   const { side } = computeInspectorLayout(state);
   const { detail, kvPane } = renderPanes(state, data);
   const entries = data.rowContents.filter((content) => content.type === 'entry');
+  const linesAbove = kvPane?.initialTop ?? 0;
   return {
+    detailTopMin: 0 - linesAbove,
     detailTopMax: Math.max(
       0,
       (detail?.lineCount ?? 0) - (detail?.lines.length ?? 0),
-      (kvPane?.lineCount ?? 0) - side.rows,
+      (kvPane?.lineCount ?? 0) - linesAbove - side.rows,
     ),
     detailFormat: detail?.format ?? state.chosenFormat ?? 'text',
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
@@ -147,7 +154,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
 }
 
 export function buildInspectorHelp(size: TerminalSize): PageText {
-  return buildHelpPage(INSPECTOR_KEY_HELP, [line('Map: █ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
+  return buildHelpPage(INSPECTOR_KEY_HELP, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {
@@ -187,13 +194,13 @@ function renderStatusBar(state: InspectorState): Pick<InspectorView, 'status' | 
   return { status: readError === undefined ? renderKeyBar(state, room) : line(readError, 'fatal'), statusRight };
 }
 
-function renderKeyBar({ screenMetrics }: InspectorState, columns: number): Line {
+function renderKeyBar(state: InspectorState, columns: number): Line {
   const keys: readonly KeyHelp[] = [
     ['?', 'help'],
     ['q', 'quit'],
-    ['Enter', 'view'],
+    state.pane === 'detail' ? ['Esc', 'list'] : ['Enter', 'view'],
     ['/', 'search'],
-    ['x', screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'],
+    ['x', state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'],
     ['e', 'damage'],
     ['s', 'state'],
     ['&', 'filter'],

@@ -12,7 +12,6 @@ import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
-import { isPreallocated } from '../../../logfmt/damage.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
@@ -84,7 +83,7 @@ function chooseColumns({ chosenFormat, screenMetrics, indexName }: InspectorStat
 const COLUMN_GAP = '  ';
 
 /** Damage keeps its colour when it is selected. */
-const DAMAGE_BADGES: Partial<Record<Style, Style>> = { fatal: 'alarm', note: 'warning' };
+const DAMAGE_BADGES = { fatal: 'alarm', note: 'warning' } as const;
 
 /** Renders the heading and the visible rows, with the minimap on their right. */
 export function renderEntryList(
@@ -125,7 +124,7 @@ export function renderEntryList(
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
     const text = fitLine([marker, ...cells, ...(previews[position] ?? [])], listColumns - 2);
-    const selectedStyle = (row.type === 'damage' && DAMAGE_BADGES[getDamageStyle(row)]) || 'selected';
+    const selectedStyle = row.type === 'damage' ? DAMAGE_BADGES[getDamageStyle(row)] : 'selected';
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
@@ -136,9 +135,8 @@ function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
   return commandScrollColumns === 0 ? 'entry' : `entry from column ${commandScrollColumns + 1} (←)`;
 }
 
-/** Preallocated zeros are not shown as a warning. */
-export function getDamageStyle(damage: IndexedDamage): Style {
-  return isPreallocated(damage) ? 'dim' : damage.fatal ? 'fatal' : 'note';
+export function getDamageStyle(damage: IndexedDamage): 'fatal' | 'note' {
+  return damage.fatal ? 'fatal' : 'note';
 }
 
 /** Like `pluralize`, but with thousands separators. */
@@ -158,7 +156,7 @@ export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
 function renderDamageCells(row: IndexedDamage, widths: readonly number[], columns: readonly Column[]): readonly Span[] {
   const style = getDamageStyle(row);
   const cells = columns.map((column, i) => {
-    const isMarked = column.format === INDEX_COLUMN.format && style !== 'dim';
+    const isMarked = column.format === INDEX_COLUMN.format;
     const text = isMarked ? '!!' : column.format(row, undefined);
     return span(padCell(text, column, widths[i] ?? 0) + COLUMN_GAP, isMarked ? style : column.style);
   });

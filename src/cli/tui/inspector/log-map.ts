@@ -15,9 +15,10 @@ export function renderMinimap(log: RowLookup, cursor: number, height: number): r
     const term = log.getTerm(to - 1);
     if (term !== (previousTerm ?? term)) isHeavy = !isHeavy;
     previousTerm = term;
+    const isSelected = cursor >= from && cursor < to;
     // A notch in the line, because a `!` would read as a remark on the row beside it.
-    if (log.hasDamage(from, to)) return span('╪', 'fatal');
-    return cursor >= from && cursor < to ? span('█', 'kind') : span(isHeavy ? '┃' : '│', 'dim');
+    if (log.hasDamage(from, to)) return span(isSelected ? '▓' : '╪', 'fatal');
+    return isSelected ? span('█', 'kind') : span(isHeavy ? '┃' : '│', 'dim');
   });
 }
 

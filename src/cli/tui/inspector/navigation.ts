@@ -30,13 +30,8 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */
 function findLastIndex(log: RowLookup): bigint | undefined {
-  let rowNumber = log.rowCount - 1;
-  while (rowNumber >= 0 && !log.hasDamage(rowNumber, rowNumber + 1)) {
-    const row = log.getRow(rowNumber);
-    if (row.type === 'entry') return row.index;
-    rowNumber--;
-  }
-  return undefined;
+  const row = log.getRow(log.rowCount - 1);
+  return row.type === 'entry' ? row.index : undefined;
 }
 
 /** Jumps to the last row loaded so far. If more rows are loading, jumps again once they are complete. */
@@ -91,5 +86,6 @@ function computeListTop({ cursor, listTop }: InspectorState, listRows: number): 
 }
 
 export function scrollDetail(state: InspectorState, lineDelta: number): InspectorState {
-  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lineDelta, state.screenMetrics.detailTopMax)) };
+  const { detailTopMin, detailTopMax } = state.screenMetrics;
+  return { ...state, detailTop: Math.max(detailTopMin, Math.min(state.detailTop + lineDelta, detailTopMax)) };
 }

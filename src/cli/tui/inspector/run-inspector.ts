@@ -177,7 +177,7 @@ class Inspector {
     readClipboardText(row, this.#state).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
-        this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied) });
+        this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied, this.#state.size.columns) });
       },
       (error) => this.#dispatch({ type: 'message-shown', message: toRaftError(error).message }),
     );

@@ -8,8 +8,9 @@ import { type Line, line, type TerminalSize, wrapToLines } from '../screen/line.
 import type { DetailPane } from './detail-view.ts';
 import { formatCountWithNoun } from './list-view.ts';
 
-type KvPane = Pick<DetailPane, 'title' | 'lines' | 'lineCount'>;
-type Viewport = TerminalSize & { readonly top: number; readonly isBelowDetail: boolean };
+/** `initialTop` is the number of lines above the view before the user scrolls. */
+export type KvPane = Pick<DetailPane, 'title' | 'lines' | 'lineCount'> & { readonly initialTop?: number };
+type Viewport = TerminalSize & { readonly top: number; readonly hasDetail: boolean };
 
 /** How many keys are shown above the changed key when the list is too long for the pane. */
 const CONTEXT_KEY_COUNT = 2;
@@ -24,7 +25,7 @@ export function renderKvPane(kvState: StateLookupResult, viewport: Viewport): Kv
       return renderKvContents(kvState, viewport);
     // A machine other than the key-value store: its state is already lines of text.
     case 'machine': {
-      const firstLine = Math.min(top, Math.max(0, kvState.lines.length - rows));
+      const firstLine = Math.max(0, Math.min(top, kvState.lines.length - rows));
       const lines = kvState.lines.slice(firstLine, firstLine + rows).map((text) => line(text, 'plain'));
       return { title: `State after index ${kvState.index}`, lines, lineCount: kvState.lines.length };
     }
@@ -42,7 +43,7 @@ export function renderKvPane(kvState: StateLookupResult, viewport: Viewport): Kv
 /** Renders what the entry changed, then the locks and keys. Until the user scrolls, the changed key is in view. */
 function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
-  { rows, columns, top, isBelowDetail }: Viewport,
+  { rows, columns, top, hasDetail }: Viewport,
 ): KvPane {
   const [firstChange] = changes;
   const changeDescriptions = [
@@ -58,7 +59,7 @@ function renderKvContents(
       ? wrapToLines(noChangeText, columns, 'dim')
       : wrapToLines(`${countPrefix}${changeDescriptions.join('; ')}`, columns, 'note');
   // The detail already describes the change of a single key.
-  const isRepetition = isBelowDetail && changes.length === 1 && locks.changes.length === 0;
+  const isRepetition = hasDetail && changes.length === 1 && locks.changes.length === 0;
   const summaryLines = isRepetition ? [] : summary.slice(0, CHANGE_LINES_MAX);
   const itemLines = [...renderKeyValueLines(locks, ': '), ...renderKeyValueLines({ items, changes }, ' = ')];
   const omittedKeyCount = keyCount - items.length;
@@ -69,11 +70,12 @@ function renderKvContents(
     firstChange === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= firstChange.key);
   const topMax = Math.max(0, itemLines.length - bodyRows);
   const initialTop = Math.min(Math.max(0, changedLine - CONTEXT_KEY_COUNT), topMax);
-  const firstLine = Math.min(initialTop + top, topMax);
+  const firstLine = Math.max(0, Math.min(initialTop + top, topMax));
   return {
     title: `State after index ${index}: ${formatCountWithNoun(keyCount, 'key')}`,
     lines: [...summaryLines, ...itemLines.slice(firstLine, firstLine + bodyRows)],
-    lineCount: summaryLines.length + itemLines.length - initialTop,
+    lineCount: summaryLines.length + itemLines.length,
+    initialTop,
   };
 }
 
