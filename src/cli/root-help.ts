@@ -29,9 +29,9 @@ MONITOR (also etcd)
 INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
   log verify                  Check a data directory or etcd backup for damage
   log inspect|dump|export     Browse entries, or write JSON, CSV or Parquet
-  log blame KEY               Show who changed a key, and when
+  log blame KEY               Show how a key changed, and when
   log state                   Show keys and values as of an index or a time
-  log stats                   Show what takes up space, and who writes most
+  log stats                   Show what takes up space, and the busiest keys
   log diff                    Compare members' logs, or two backups by key
   log bisect                  Find the entry that made a condition true
 
