@@ -27,11 +27,11 @@ const VALUE_CHARACTERS_MAX = 200;
 export function describeBackupEvent(event: BackupEvent): string {
   switch (event.type) {
     case 'snapshot':
-      return `Saved a snapshot of the state after index ${event.index}.`;
+      return `Saved a snapshot at index ${event.index}.`;
     case 'following':
-      return `Following the cluster after index ${event.index}.`;
+      return `Copying new entries after index ${event.index}.`;
     case 'stopped':
-      return `The backup ends with index ${event.index}.`;
+      return `The backup ends at index ${event.index}.`;
     case 'gap':
       return `Indexes ${event.from} to ${event.to} are missing: the backup could not fetch these entries.`;
     // `keeping` announces the retention period; `kept` means that a deletion was postponed.
@@ -78,7 +78,7 @@ export function renderBackupVerifyResult(result: BackupVerifyResult): string {
     return [...problems.map(escapeControlCharacters), '', 'What remains:', renderBackupContents(result)].join('\n');
   const hashSummary =
     matchedHashCount === 0
-      ? "The state was not compared with any node's."
+      ? 'The replayed state was not compared with the nodes.'
       : `The replayed state matches the nodes' state at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
   return `${renderBackupContents(result)}\nAll files are intact. ${hashSummary}`;
 }

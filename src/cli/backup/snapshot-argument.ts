@@ -98,7 +98,10 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
   });
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {
-    suggestions: ['raft snapshot save FILE   # saves the state of a running cluster'],
+    suggestions: [
+      'raft snapshot save FILE   # saves the state of a running cluster',
+      'raft log verify FILE      # checks a backup of etcd, Consul, Nomad or Vault',
+    ],
   });
 }
 

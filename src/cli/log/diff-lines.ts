@@ -66,7 +66,7 @@ function describeAgreement(summary: DiffSummary): string {
       : `No conflicts found, but the logs have no entry in common.${describeGap(logs)}`;
   const areAllPrefixesOfNewest = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
   const divergenceIntro = areAllPrefixesOfNewest
-    ? 'Not all of them have the next entries:'
+    ? 'Some logs lack these later entries:'
     : `They diverge at ${divergeAt}:`;
   return `${agreement} up to index ${agreeThrough}. ${divergenceIntro}`;
 }

@@ -7,6 +7,7 @@ import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.
 import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
+import type { ForeignFact } from '../../inspect/systems/log-format.ts';
 import { sum } from '../../lib/math.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -70,7 +71,14 @@ export function renderVerifyReport(report: VerifyReport): string {
 
 /** Formats the metadata of a log of etcd, Consul, Nomad or Vault. */
 export function formatLogSummary({ system, facts }: ForeignLogMetadata): string {
-  return `${system}: ${facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ')}`;
+  return `${system}: ${facts.map(formatFact).join(', ')}`;
+}
+
+function formatFact({ name, value }: ForeignFact): string {
+  if (name === 'hash') return value === 'right' ? 'SHA-256 matches' : 'SHA-256 does not match';
+  if (name === 'keys') return pluralize(Number(value), 'key');
+  if (name === 'bytes' || name === 'stateBytes') return `${value} bytes${name === 'bytes' ? '' : ' of state'}`;
+  return `${formatFactName(name)} ${value}`;
 }
 
 /** Converts a camelCase name to lowercase words. */
@@ -89,7 +97,7 @@ export function toLogSummaryJson(
 
 /** Renders the report on a backup, or on a database stored next to a log. */
 export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
-  const factList = facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ');
+  const factList = facts.map(formatFact).join(', ');
   return [
     `${file}: ${[ok ? 'ok' : 'DAMAGED', factList].filter(Boolean).join(', ')}`,
     ...problems.map((text) => `  ${text}`),

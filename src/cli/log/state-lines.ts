@@ -54,14 +54,14 @@ export function formatStateHeading(
 ): string {
   // Only Nomad has objects, and it calls its keys variables.
   const noun = objects.length > 0 ? 'variable' : 'key';
-  if (index === 0n && revision === undefined) return 'Before the first entry there are no keys.';
-  const intro = revision === undefined ? `After index ${index} (term ${term})` : `At revision ${revision}`;
-  if (keyCount === 0) return `${intro} there are no ${noun}s.`;
+  if (index === 0n && revision === undefined) return 'No keys exist before the first entry.';
+  const position = revision === undefined ? `as of index ${index} (term ${term})` : `as of revision ${revision}`;
+  if (keyCount === 0) return `No ${noun}s ${position}.`;
   if (prefix !== '') {
-    const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'begins' : 'begin'}`;
-    return `${intro} ${matchText} with "${formatPreview(prefix)}"${matchCount === 0 ? '.' : ':'}`;
+    const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'starts' : 'start'}`;
+    return `${matchText} with "${formatPreview(prefix)}" ${position}${matchCount === 0 ? '.' : ':'}`;
   }
-  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, noun)}:`;
+  return `${pluralize(keyCount, noun)} ${position}:`;
 }
 
 function formatPreview(text: string | Uint8Array): string {

@@ -55,7 +55,7 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
     this.printResult({ dir: cluster.dir, index: configurationIndex, removed }, () => {
       const removedLine = `Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`;
       if (flags.purge) return removedLine;
-      return `${removedLine}\nTheir data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`;
+      return `${removedLine}\nThe data remains in ${nodes.map(({ dataDir }) => dataDir).join(', ')}`;
     });
   }
 

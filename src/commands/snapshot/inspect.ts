@@ -41,8 +41,8 @@ function formatSnapshotStats(
   ]);
   return [
     `${file}: ok, ${stateDescription} in ${formatBytes(bytes, 'binary')}`,
-    `The state after index ${index} (term ${term}) of cluster ${clusterId}`,
-    ...(time === null ? [] : [`Latest time in its log: ${time}`]),
+    `Taken at index ${index} (term ${term}) of cluster ${clusterId}`,
+    ...(time === null ? [] : [`Latest timestamp: ${time}`]),
     `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`,
     ...(prefixRows.length === 0 ? [] : ['', renderTable(PREFIX_COLUMNS, prefixRows)]),
   ].join('\n');

@@ -48,7 +48,7 @@ snapshot, and writes are not blocked. The file is verified before the command re
     const { clusterId, index, term } = requirePresent(info, 'what was checked');
     this.printResult(
       { file: args.file, clusterId, index, term, bytes },
-      () => `${args.file} has the state after index ${index}: ${formatBytes(bytes, 'binary')}.`,
+      () => `Saved a snapshot at index ${index} to ${args.file} (${formatBytes(bytes, 'binary')}).`,
     );
   }
 

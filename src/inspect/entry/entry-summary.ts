@@ -52,7 +52,7 @@ function listSummaryTexts(payload: AnyPayload): readonly string[] {
 }
 
 function formatLevel({ level }: { readonly level: number }): string {
-  return `level ${level}`;
+  return `feature level ${level}`;
 }
 
 function formatKvCommand(command: KvCommand, formatId = (id: string) => id): string {
@@ -72,7 +72,7 @@ function formatKvCommand(command: KvCommand, formatId = (id: string) => id): str
       return `cas ${quote(command.key)} = ${quoteValue(command.value)} if it ${expectation}`;
     }
     case 'replace': {
-      const condition = command.index === null ? 'exists' : `has index ${command.index}`;
+      const condition = command.index === null ? 'exists' : `was last written at index ${command.index}`;
       const verb = command.value === null ? 'delete' : 'put';
       const value = command.value === null ? '' : ` = ${quoteValue(command.value)}`;
       return `${verb} ${quote(command.key)}${value} if it ${condition}`;

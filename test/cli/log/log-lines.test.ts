@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { formatInspectRow } from '../../../src/cli/log/log-lines.ts';
+import { formatInspectRow, renderStateFileReport } from '../../../src/cli/log/log-lines.ts';
+import { formatEntrySummary } from '../../../src/inspect/entry/entry-summary.ts';
 import { inspectLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
+import { createFact } from '../../../src/inspect/systems/log-format.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 
 /** The line of the damage in a log of the fixtures. */
@@ -24,4 +26,20 @@ describe('a line of damage', () => {
   it('does not for the zeros that every crash leaves', async () => {
     expect(await damageLine('zero-tail')).toMatch(/^ +\d+ {2}zero-tail: 4096 zeros, reserved for more entries$/);
   });
+});
+
+it('reports the counts and the hash of a backup in words', () => {
+  const facts = [
+    createFact('revision', 3),
+    createFact('keys', 1),
+    createFact('bytes', 99),
+    createFact('hash', 'right'),
+  ];
+  expect(renderStateFileReport({ file: 'a.db', ok: true, facts, problems: [] })).toBe(
+    'a.db: ok, revision 3, 1 key, 99 bytes, SHA-256 matches',
+  );
+});
+
+it('calls a level a feature level', () => {
+  expect(formatEntrySummary({ kind: 'level', level: 2, timeMs: 0 }, 80)).toBe('feature level 2');
 });

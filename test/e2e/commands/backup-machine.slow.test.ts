@@ -45,7 +45,7 @@ it('restores and recovers a defined machine, with commands that work as printed'
   expect((await raft(backUp)).stdout).toContain('Without --machine FILE, only its snapshots can be restored.');
   for (const job of ['b', 'c']) await client.commands.add(job);
   const { stdout: lastLine } = await raft([...backUp, '--machine', FILE]);
-  expect(lastLine).toMatch(/^\S+ \S+ {2}The backup ends with index \d+\.\n$/);
+  expect(lastLine).toMatch(/^\S+ \S+ {2}The backup ends at index \d+\.\n$/);
   expect((await raft(['backup', 'list', backup])).stdout).toMatch(/needs --machine .*"queue".*--index \d+\./s);
   expect((await raft(['backup', 'verify', backup, '--machine', FILE])).stdout).toMatch(/restorable .*All files/s);
 

@@ -11,12 +11,12 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   const first = cluster.start('backup', dir);
-  await first.line(/Following/);
+  await first.line(/Copying new entries/);
   await cluster.put({ 'c/limit': '100' });
   first.child.kill('SIGKILL');
   const good = await json(cluster.run('kv', 'put', 'c/mode', 'safe', '--json'));
   const at = new Date().toISOString();
-  await cluster.start('backup', dir).line(/Following/);
+  await cluster.start('backup', dir).line(/Copying new entries/);
   await cluster.kill((await cluster.leader()).name === 'node1' ? 'node2' : 'node1');
   await cluster.do('kv txn --put c/limit=0 --delete c/mode --put c/test=1 --put other=1');
   const last = await json(cluster.run('kv', 'put', 'c/alive', '1', '--ttl', '1h', '--json'));

@@ -78,7 +78,7 @@ describe('a restore of keys', () => {
 
     expect(await restore('--prefix', '', '--to', url)).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/Restored .* of [\d-]+ [\d:]+ \+02:00, /),
+      stdout: expect.stringMatching(/Restored .* \([\d-]+ [\d:]+ \+02:00\), /),
       stderr: 'Warning: The empty prefix selects all keys. The restore will delete 2 keys.\n',
     });
   });

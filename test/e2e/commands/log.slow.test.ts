@@ -197,7 +197,7 @@ describe('raft log state', () => {
 
     expect(none).toMatchObject({
       code: 0,
-      stdout: 'After index 2 (term 1) 0 of 2 keys begin with "nope".\n',
+      stdout: '0 of 2 keys start with "nope" as of index 2 (term 1).\n',
     });
     expect(behind).toMatchObject({ code: 65, stderr: expect.stringContaining('raft log repair') });
   });

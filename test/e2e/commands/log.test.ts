@@ -196,7 +196,7 @@ describe('the key-value state of a log', () => {
     const again = await raft(['log', 'export', log, '--format', 'csv', '--output', table]);
 
     expect([plain.code, json.code, beyond.code]).toEqual([0, 0, 2]);
-    expect(plain.stdout).toBe('After index 2 (term 1) there are 2 keys:\na = 1  (index 1)\nb = 2  (index 2)\n');
+    expect(plain.stdout).toBe('2 keys as of index 2 (term 1):\na = 1  (index 1)\nb = 2  (index 2)\n');
     expect(jsonLines(json.stdout)).toEqual([
       { type: 'state', index: '4', term: '1', keys: 1, committedThrough: '0' },
       { type: 'item', key: 'a', value: '3', index: 3 },
@@ -226,7 +226,7 @@ describe('a time', () => {
     ]);
 
     expect(jsonLines(dump.stdout)).toMatchObject([{ index: '2', time: '2026-12-21T14:06:00.000Z' }]);
-    expect(state.stdout).toBe('After index 1 (term 1) there is 1 key:\na = 1  (index 1)\n');
+    expect(state.stdout).toBe('1 key as of index 1 (term 1):\na = 1  (index 1)\n');
     expect(unknown).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('Expected an index or a time'),
