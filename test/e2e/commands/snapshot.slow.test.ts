@@ -25,6 +25,8 @@ it('any node saves everything that was acknowledged, to a new file', async () =>
   const saved = await run('snapshot', 'save', file, '--server', follower, '--json');
   expect(saved.code).toBe(0);
   const shown = JSON.parse((await run('snapshot', 'inspect', file, '--json')).stdout);
+  const verified = JSON.parse((await run('log', 'verify', file, '--json')).stdout);
+  expect(verified).toEqual({ file, snapshotOf: String(shown.index), ok: true });
   expect(shown).toMatchObject({
     index: JSON.parse(saved.stdout).index,
     keys: 3,
