@@ -93,9 +93,7 @@ it.each([
   '99999999999999d',
   '2026-12-21T14:05Z later',
 ])('refuses "%s"', (text) => {
-  expect(() => parseTime(text)).toThrow(
-    `Expected a time, such as 2026-12-21T14:05 or 15m (ago), not "${text}".`,
-  );
+  expect(() => parseTime(text)).toThrow(`Expected a time, such as 2026-12-21T14:05 or 15m (ago), not "${text}".`);
 });
 
 it.each([
