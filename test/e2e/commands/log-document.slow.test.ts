@@ -115,7 +115,6 @@ async function typed(example: string, cwd: string): Promise<string> {
 describe('docs/guides/logs.md', () => {
   it.each([
     ['where', writeFileLog],
-    ['stats', writeFileLog],
     ['diff', writeParted],
     ['repair', writeDamaged],
     ['state', writeFileLog],
@@ -135,4 +134,45 @@ describe('docs/guides/logs.md', () => {
     const frame = readFileSync(join(ROOT, 'test/cli/tui/frames/80x24-state.txt'), 'utf8');
     expect(frame).toContain(exampleIn(DOCUMENT, 'state-pane'));
   });
+});
+
+const STATS_EXAMPLE = `\
+$ raft log stats node1.log --where 'op == "put"'
+node1.log: 2 entries, 229 B in one file, index 2 to 4
+
+by kind
+  command  2 entries      229 B 100%  ██████████████████████████████
+
+by operation
+  put  2 entries      229 B 100%  ██████████████████████████████
+
+by key prefix
+  (none)  2 entries      229 B 100%  ██████████████████████████████
+
+busiest keys
+  greeting  2 writes      229 B  value 5 B -> 7 B
+
+keys that grew most
+  greeting  2 writes      229 B  value 5 B -> 7 B
+
+by term
+  1  1 entry      100 B  44%  ███████████████████████▎        index 2 to 2
+  2  1 entry      129 B  56%  ██████████████████████████████  index 4 to 4
+
+by command size, in bytes
+  64 to 127  2 entries      229 B 100%  ██████████████████████████████
+
+largest commands
+       105 bytes  index 4, term 2  put "greeting" = "goodbye"
+        76 bytes  index 2, term 1  put "greeting" = "hello"
+`;
+
+it('raft log stats prints each breakdown of the selected entries', async () => {
+  const directory = await temporaryDirectory();
+  try {
+    await writeFileLog(directory.path);
+    expect((await typed(STATS_EXAMPLE, directory.path)).trimEnd()).toBe(STATS_EXAMPLE.trimEnd());
+  } finally {
+    await directory.remove();
+  }
 });
