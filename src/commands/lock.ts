@@ -26,7 +26,8 @@ export class LockCommand extends BaseCommand {
 
   static override description =
     prose`Waits for the lock, runs the command, forwards signals to it, and exits with its exit code. The exit code is 3
-if the lock is not acquired in time, and 75 if it is lost.
+if the lock is not acquired in time, and 75 if it is lost. To limit the wait, use --wait; --timeout applies only to
+individual requests to the cluster.
 
 Sets RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that increases with each holder. If the lock is
 lost or raft lock is killed, the command and its children get SIGTERM, then SIGKILL before the lock can expire.`;

@@ -22,8 +22,8 @@ export class Top extends BaseCommand {
   static override summary = 'Watch a cluster live: its health, its nodes and its problems.';
 
   static override description =
-    prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes
-are behind or slow. It also works with etcd. In a terminal it uses the full screen: press ? for help and q to quit.
+    prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes are
+behind or slow. It also works with etcd. In a terminal it uses the full screen: press ? for help and q to quit.
 Otherwise it prints the status once, or with --json one object per interval until Ctrl-C. --record and --html save the
 session, with or without a terminal. A recording contains node names and addresses, but no keys or values.`;
 
@@ -38,7 +38,9 @@ session, with or without a terminal. A recording contains node names and address
   static override flags = {
     once: Flags.boolean({ description: 'Print the status once and exit.' }),
     interval: secondsFlag({ description: `Seconds between refreshes. Default: ${DEFAULT_INTERVAL_MS / 1000}.` }),
-    'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
+    'read-only': Flags.boolean({
+      description: 'Disable the keys that stop, start or kill a node, or transfer leadership.',
+    }),
     record: recordingFileFlag({ description: 'Record the session to a new file until Ctrl-C.' }),
     replay: recordingFileFlag({
       description: 'Play a recording, or the output of --json, instead of watching a cluster.',

@@ -42,6 +42,8 @@ export class ClusterUp extends BaseCommand {
 until you press Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the
 command returns and the nodes keep running.`;
 
+  static override usage = 'cluster up [-n N] [--restore FILE [--at INDEX|TIME]] [FLAGS]';
+
   static override examples = [
     '<%= config.bin %> <%= command.id %> -n 5',
     '<%= config.bin %> <%= command.id %> -n 3 --dir ./other --base-port 0 --detach',

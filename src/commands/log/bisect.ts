@@ -36,7 +36,8 @@ code is 3 if it never becomes true. Safe to run on a live node.
 
 The condition is written in the Common Expression Language (CEL). Its variables are "state" (a map of keys to values)
 and the entry's "index", "term", "kind", "op", "key" and "value". Reading a missing key makes the condition false. With
---machine FILE, "state" is your machine's state, and "text" replaces "key" and "value".`;
+--machine FILE, "state" is your machine's state, and "text" replaces "key" and "value". The machine must be built with
+defineMachine.`;
 
   static override examples = [
     `<%= config.bin %> <%= command.id %> node1 --when 'state["greeting"] == "hello"'`,

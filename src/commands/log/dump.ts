@@ -12,9 +12,10 @@ export class LogDump extends LogCommand {
   static override summary = "Print a log's entries and damage as JSON, one object per line.";
 
   static override description =
-    prose`Each entry has the fields offset, index, term, size, kind, checksum, command and text. "command" is base64,
-and "text" is null if the command is not UTF-8. Index and term are strings, so that JSON parsers do not round them.
-Entries with a timestamp also have "time", from the leader's clock.
+    prose`Each entry has the fields offset, index, term, size, kind, command and text, plus checksum if the log format
+has checksums. "command" is base64. In raft's own logs, "text" is null if the command is not UTF-8; for other systems,
+it describes the command. Index and term are strings, so that JSON parsers do not round them. Entries with a timestamp
+also have "time", from the leader's clock.
 
 Damage is always included, with the fields offset, length, problem and detail. If you pass a data directory, every
 object also names its "segment". Safe to run on a live node.`;

@@ -40,7 +40,8 @@ variables, named PATH or NAMESPACE/PATH, and jobs and tokens are listed after th
 
 --json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to be
 committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects". With
---machine FILE, it holds the complete state of your state machine.`;
+--machine FILE, it holds your machine's complete state, or only a state hash if the machine does not use
+defineMachine.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --at 1000',

@@ -46,6 +46,7 @@ or Vault backup, counts rows by type or key prefix.`;
     }),
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
     ...secretsFlags,
+    mask: { ...secretsFlags.mask, description: 'Mask passwords, tokens and private keys. This is the default.' },
     ...selectionFlags,
     ...dirFlags,
   };
