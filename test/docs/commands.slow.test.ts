@@ -40,7 +40,7 @@ it(
     expect(run.status, run.stderr).toBe(0);
     const written = readFileSync(join(directory, REFERENCE), 'utf8');
     expect(written).toBe(readDocument(REFERENCE));
-    expect(written).toContain('## `raft cluster up`');
+    expect(written).toContain('## `raft cluster down`');
   },
   TIMEOUT_MS,
 );
