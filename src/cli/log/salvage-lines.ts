@@ -114,7 +114,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
   const { replacedLeaseCount, uncommittedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
   const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => groupDigits(each ?? 0));
-  const places = lostRanges.length > 1 ? `, in ${groupDigits(lostRanges.length)} places` : '';
+  const places = lostRanges.length > 1 ? ` (${groupDigits(lostRanges.length)} lost ranges)` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
   return [
     ...damagedBackups.map(
@@ -123,7 +123,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
     uncheckedCount > 0 &&
       `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so corruption may go undetected.`,
     lostRanges.length > 0 &&
-      `${first === last ? `In revision ${first}` : `Between revision ${first} and ${last}`}${places}, keys with unknown names may be missing.`,
+      `Keys created in ${first === last ? `revision ${first}` : `revisions ${first} to ${last}`}${places} may be missing. Their names are unknown.`,
     ...report.detachedLogs.map(
       (path) =>
         `The log in ${path} does not follow on from any of the given databases or backups. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
