@@ -41,7 +41,7 @@ or Vault backup, counts rows by type or key prefix.`;
 
   static override flags = {
     separators: Flags.string({
-      description: 'The characters that end a key prefix. Default: "/:".',
+      description: 'The characters that end a key prefix, normally slash and colon. Default: /:.',
       helpValue: 'CHARACTERS',
     }),
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
