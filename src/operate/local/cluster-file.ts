@@ -54,6 +54,13 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   );
 }
 
+/** Reads `cluster.json` without issuing missing certificates. Returns undefined if it cannot be read. */
+export async function peekCluster(dir: string): Promise<Cluster | undefined> {
+  return await readFile(join(dir, CLUSTER_FILE))
+    .then((bytes) => decodeClusterFile(bytes, dir))
+    .catch(() => undefined);
+}
+
 /** Throws `already-running` if the cluster already exists, and `not-permitted` or `cannot-create` if writing fails. */
 export async function createCluster(directory: string, plan: ClusterPlan): Promise<Cluster> {
   const cluster = buildCluster(resolve(directory), plan);

@@ -1,4 +1,4 @@
-import { readCluster } from './cluster-file.ts';
+import { peekCluster } from './cluster-file.ts';
 
 /** Matches `ID`, `ID, ID` or `node ID`, except within a path or a command's arguments. */
 const NODE_IDS_PATTERN = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,20})*)(?![\w=-]|\.\w)/gi;
@@ -33,7 +33,7 @@ export class NodeNameResolver {
   }
 
   async #loadNames(ids: readonly string[]): Promise<void> {
-    const cluster = await readCluster(this.#dir).catch(() => undefined);
+    const cluster = await peekCluster(this.#dir);
     for (const id of ids) this.#nameById.set(id, undefined);
     for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])]) this.#nameById.set(id, name);
   }

@@ -22,7 +22,7 @@ import type { ClusterOverview } from '../health/overview.ts';
 import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts';
 import { ProblemDebouncer } from '../health/problem-debouncer.ts';
 import { listRestartingNodes } from '../health/rules/restart-rules.ts';
-import { readCluster } from '../local/cluster-file.ts';
+import { peekCluster } from '../local/cluster-file.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
@@ -172,7 +172,7 @@ class NativeClusterPoller implements ClusterPoller {
     const userCuts = localCluster === undefined ? [] : (await readLinkFaults(localCluster)).cuts;
     const results = this.#healedLinkFilter.dropStaleLinks(responses, userCuts, performance.now());
     // Events also name nodes that were added or removed between two polls. Only the current file has their names.
-    const current = localCluster && (await readCluster(localCluster.dir).catch(() => undefined));
+    const current = localCluster && (await peekCluster(localCluster.dir));
     const names = current ? [...current.nodes, ...current.removed].map(({ id, name }) => ({ id, name, url: '' })) : [];
     // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.
     const knownNodes = [...this.#knownNodes.values(), ...(localCluster?.nodes ?? []), ...names];
