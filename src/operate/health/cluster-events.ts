@@ -14,8 +14,8 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
   const events = nodes.flatMap((node) =>
     (node.report?.stats.events ?? []).flatMap((event, i, nodeEvents): readonly ClusterEvent[] => {
       if (event.type === 'configuration') {
-        const previous = nodeEvents.slice(0, i).findLast((each) => each.type === 'configuration');
-        return [toMembershipEvent(event, previous ?? event, getName)];
+        if (!isRollback(event, nodeEvents.slice(0, i))) return [];
+        return [{ atMs: event.atMs, node: node.name, type: 'other', message: 'rolled back a membership change' }];
       }
       const message = shouldListEvent(event, nodeEvents.slice(0, i)) ? describeServiceEvent(event) : undefined;
       if (message === undefined) return [];
@@ -31,8 +31,9 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       return [{ ...base, ...leaderlessField, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
+  const changes = listConfigurations(nodes).map((each, i, all) => toMembershipEvent(each, all[i - 1] ?? each, getName));
   const listedKeys = new Set<string>();
-  return [...events, ...nodes.flatMap(listHealingEvents)]
+  return [...changes, ...events, ...nodes.flatMap(listHealingEvents)]
     .sort((a, b) => a.atMs - b.atMs)
     .filter((event) => !listedKeys.has(getEventKey(event)) && listedKeys.add(getEventKey(event)))
     .slice(-OVERVIEW_EVENTS_MAX)
@@ -45,13 +46,36 @@ export function getEventKey({ atMs, node, message, term, index }: ClusterEvent):
   return term === undefined ? `${atMs} ${node} ${message}` : message;
 }
 
+/** A node that truncates its log reports the configuration that it returns to. */
+function isRollback({ index }: Members, earlierEvents: readonly ServiceEvent[]): boolean {
+  return index < (earlierEvents.findLast((each) => each.type === 'configuration')?.index ?? 0);
+}
+
+/** Lists the configurations that any node has appended and not rolled back, in the order of the log. */
+function listConfigurations(nodes: readonly ObservedNode[]): readonly Members[] {
+  const appended = nodes.flatMap(({ report }) => {
+    const events = (report?.stats.events ?? []).filter((each) => each.type === 'configuration');
+    return events.filter(
+      (event, i) =>
+        !isRollback(event, events.slice(0, i)) && events.slice(i + 1).every(({ index }) => index >= event.index),
+    );
+  });
+  const byIndex = new Map<number, Members>();
+  const getMembers = (event: Members | undefined) => JSON.stringify([event?.voters, event?.learners]);
+  // If nodes disagree about an index, the later entry is from the later leader.
+  for (const event of appended.sort((a, b) => a.atMs - b.atMs))
+    if (getMembers(byIndex.get(event.index)) !== getMembers(event)) byIndex.set(event.index, event);
+  return [...byIndex.values()].sort((a, b) => a.index - b.index);
+}
+
 /** Names the members that changed. If that is unknown, lists all members. */
 function toMembershipEvent(event: Members, previous: Members, getName: (id: string) => string): ClusterEvent {
   const { atMs, type, index, voters, learners } = event;
   const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
   const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
   if (first === undefined) {
-    const names = [...learners.map((id) => `${getName(id)} (learner)`), ...voters.map(getName).sort()];
+    const voterNames = voters.map(getName).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+    const names = [...learners.map((id) => `${getName(id)} (learner)`), ...voterNames];
     return { atMs, node: '', type, message: `members are now ${names.join(', ')}`, index };
   }
   const rest = others.map((id) => `; ${getName(id)} ${describeChange(id, previous, event)}`).join('');

@@ -49,3 +49,16 @@ it('names every member of a change of several', () => {
     'node4|became a voter; node3 became a learner',
   ]);
 });
+
+it('drops a change that was rolled back, and shows the one that took its index', () => {
+  const at = (atMs: number, event: ServiceEvent) => ({ ...event, atMs });
+  const events = listEvents(
+    configuration(5, '123', '4'),
+    configuration(9, '123'),
+    at(10, configuration(5, '123', '4')),
+    at(11, configuration(9, '1234', '', '123')),
+  );
+
+  expect(events.filter((event) => event.startsWith('node4'))).toEqual(['node4|is becoming a voter']);
+  expect(events).toContain('node1|rolled back a membership change');
+});
