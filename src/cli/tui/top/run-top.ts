@@ -63,6 +63,8 @@ class TopScreen {
   #state: TopState;
   /** The overview on the screen; undefined until the first sample arrives. */
   #overview: ClusterOverview | undefined;
+  /** Differs from `#overview` while the screen is frozen. */
+  #latestOverview: ClusterOverview | undefined;
   #lastDrawAtMs = Number.NEGATIVE_INFINITY;
   #drawTimer: NodeJS.Timeout | undefined;
   #messageTimer: NodeJS.Timeout | undefined;
@@ -119,6 +121,7 @@ class TopScreen {
   async #consumeSamples(): Promise<void> {
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
+      this.#latestOverview = overview;
       if (!this.#state.isPaused) {
         this.#overview = overview;
         this.#scheduleDraw();
@@ -130,7 +133,8 @@ class TopScreen {
   #dispatch(event: TopEvent): void {
     const { runningActions: previousActions, page, message: previousMessage } = this.#state;
     this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
-    const { exitReason, runningActions, message } = this.#state;
+    const { exitReason, runningActions, message, isPaused } = this.#state;
+    if (!isPaused) this.#overview = this.#latestOverview;
     if (message !== previousMessage) {
       clearTimeout(this.#messageTimer);
       // Failure messages do not expire.
@@ -162,11 +166,16 @@ class TopScreen {
   async #runAction(request: NodeActionRequest): Promise<void> {
     try {
       const text = await this.#request.actions?.[request.action](request.nodeName);
-      this.#dispatch({ type: 'action-finished', request, result: { text: text ?? '', isFailure: false } });
+      this.#dispatch({
+        type: 'action-finished',
+        atMs: Date.now(),
+        request,
+        result: { text: text ?? '', isFailure: false },
+      });
     } catch (error) {
       // The status line fits only the first line. Further lines may be the output of a node.
       const [text = ''] = toRaftError(error).message.split('\n', 1);
-      this.#dispatch({ type: 'action-finished', request, result: { text, isFailure: true } });
+      this.#dispatch({ type: 'action-finished', atMs: Date.now(), request, result: { text, isFailure: true } });
     }
   }
 

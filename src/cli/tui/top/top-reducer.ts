@@ -38,7 +38,9 @@ export function reduceTop(
       // The result of one action must not hide the failure of another.
       const failure = state.message?.isFailure ? `${state.message.text} ` : '';
       const message = { text: failure + event.result.text, isFailure: event.result.isFailure || failure !== '' };
-      return { ...state, runningActions: state.runningActions.filter((each) => each !== event.request), message };
+      const runningActions = state.runningActions.filter((each) => each !== event.request);
+      const stopped = isShutdown(event.request) && !event.result.isFailure && { [event.request.nodeName]: event.atMs };
+      return { ...state, runningActions, stoppedAtMs: { ...state.stoppedAtMs, ...stopped }, message };
     }
     default:
       return assertNever(event, 'event');

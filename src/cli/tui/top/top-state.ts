@@ -46,6 +46,8 @@ export interface TopState {
   /** The action that the user has yet to confirm. */
   readonly pendingAction: NodeActionRequest | undefined;
   readonly runningActions: readonly NodeActionRequest[];
+  /** When each node was last stopped or killed from this view, by name. The overview shows that a poll later. */
+  readonly stoppedAtMs: Readonly<Record<string, number>>;
   /** A status message, shown until the next key press. Unless it reports a failure, it also expires. */
   readonly message: StatusMessage | undefined;
   /** Set when the view closes. `inspect` opens the log inspector, and reopens this view afterwards. */
@@ -57,7 +59,12 @@ export type TopEvent =
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
-  | { readonly type: 'action-finished'; readonly request: NodeActionRequest; readonly result: StatusMessage };
+  | {
+      readonly type: 'action-finished';
+      readonly atMs: number;
+      readonly request: NodeActionRequest;
+      readonly result: StatusMessage;
+    };
 
 export function createTopState(
   size: TerminalSize,
@@ -77,6 +84,7 @@ export function createTopState(
     isTypingFilter: false,
     pendingAction: undefined,
     runningActions: [],
+    stoppedAtMs: {},
     message: undefined,
     exitReason: undefined,
   };

@@ -39,9 +39,12 @@ function findQuorumWarning(request: NodeActionRequest, state: TopState, overview
   const up = voters.filter((node) => node.state === 'running').map(getNodeLabel);
   if (!isShutdown(request) || !up.includes(request.nodeName) || !(overview.canWrite || overview.canElect)) return;
   const stopping = [request, ...state.runningActions].filter(isShutdown).map(({ nodeName }) => nodeName);
-  const left = up.filter((name) => !stopping.includes(name)).length;
+  const stopped = voters.filter((node) => (node.answeredAtMs ?? 0) < (state.stoppedAtMs[getNodeLabel(node)] ?? 0));
+  const left = up.filter((name) => ![...stopping, ...stopped.map(getNodeLabel)].includes(name)).length;
   if (up.length - left <= overview.toleratedFailures) return;
-  return `Writes ${2 * left > voters.length ? 'may' : 'will'} stop: this leaves ${left} of ${voters.length} voters.`;
+  // A joint configuration has two majorities, so the number of voters does not settle it.
+  const isCertain = 2 * left <= voters.length && overview.configuration?.phase !== 'joint';
+  return `Writes ${isCertain ? 'will' : 'may'} stop: this leaves ${left} of ${voters.length} voters.`;
 }
 
 /** Renders as many keys as fit in `columns`. */

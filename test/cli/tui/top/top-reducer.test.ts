@@ -28,7 +28,7 @@ class Screen {
   /** Finishes the oldest running action. */
   finish(text: string, isFailure = false): void {
     const [request = { action: 'start', nodeName: 'node3' } as const] = this.state.runningActions;
-    this.tell({ type: 'action-finished', request, result: { text, isFailure } });
+    this.tell({ type: 'action-finished', atMs: this.overview.atMs + 1, request, result: { text, isFailure } });
   }
 
   get lines(): readonly string[] {
@@ -156,6 +156,14 @@ describe('an action', () => {
     expect(/Writes \w+ stop:[^│]*\./.exec(screen.text)?.[0]).toBe(
       isWarned ? 'Writes will stop: this leaves 1 of 3 voters.' : undefined,
     );
+  });
+
+  it('counts a node as down that was just killed, before the next poll shows it', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('Ky');
+    screen.finish('Killed node1.');
+    screen.press('jK');
+    expect(screen.text).toContain('Writes will stop: this leaves 1 of 3 voters.');
   });
 
   it('does not exist where the cluster can only be looked at', () => {
