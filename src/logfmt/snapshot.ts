@@ -50,9 +50,13 @@ export async function checkSnapshot(read: ReadFile): Promise<SnapshotInfo | unde
   return fileBytes === undefined || infoBlock === undefined ? undefined : decodeInfo(infoBlock);
 }
 
+export async function hasSnapshotMagic(read: ReadFile): Promise<boolean> {
+  return areBytesEqual(await read(0, SNAPSHOT_MAGIC.length), SNAPSHOT_MAGIC);
+}
+
 /** Calls `visit` with the content of each block. Returns the size of the file, or undefined if it is damaged. */
 async function readBlocks(read: ReadFile, visit: (block: Uint8Array) => void): Promise<number | undefined> {
-  if (!areBytesEqual(await read(0, SNAPSHOT_MAGIC.length), SNAPSHOT_MAGIC)) return undefined;
+  if (!(await hasSnapshotMagic(read))) return undefined;
   let position = SNAPSHOT_MAGIC.length;
   for (let blockNumber = 0; ; blockNumber++) {
     const length = decodeBlockLength(await read(position, BLOCK_HEADER_BYTES));

@@ -110,7 +110,8 @@ export function toStateFileJson({ file, ok, facts, problems }: StateFileReport, 
 }
 
 export function formatSnapshotReport({ file, snapshotOf: snapshotIndex, ok }: SnapshotReport): string {
-  return `${file}: ${ok ? 'ok' : 'DAMAGED'}, the state after index ${snapshotIndex}`;
+  const content = snapshotIndex === '0' ? 'a snapshot' : `the state after index ${snapshotIndex}`;
+  return `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${content}`;
 }
 
 function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {

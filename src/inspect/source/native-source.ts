@@ -13,7 +13,7 @@ import type { LogOrigin, LogSource, VerifyOutcome } from './log-source.ts';
 import { NativeTailer } from './native-tailer.ts';
 import { readLogIdentity } from './node-identity.ts';
 import { hasSnapshotBeforeLog, type ReadOptions, readLog } from './read-log.ts';
-import { type SnapshotReport, verifySnapshotFile, verifySnapshots } from './snapshot-file.ts';
+import { type SnapshotReport, verifyLoneSnapshot, verifySnapshots } from './snapshot-file.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
 
 /** The `LogSource` for native logs: those that this program writes. */
@@ -46,11 +46,10 @@ export class NativeSource implements LogSource {
     const directory = getDataDirectory(location);
     let intactSnapshotIndex = 0n;
     const { path, shownAs = path } = location.segments[0];
-    // A file that cannot be read is reported below, as a log.
-    const snapshot = location.kind === 'file' ? await verifySnapshotFile(path).catch(() => undefined) : undefined;
+    const snapshot = location.kind === 'file' ? await verifyLoneSnapshot(path) : undefined;
     if (snapshot !== undefined) {
-      yield { file: shownAs, snapshotOf: String(snapshot.index), ok: true };
-      return { ok: true, advice: [] };
+      yield { ...snapshot, file: shownAs };
+      return { ok: snapshot.ok, advice: [] };
     }
     if (location.kind === 'directory' && directory !== undefined) {
       for await (const report of verifySnapshots(directory)) {

@@ -1,8 +1,8 @@
 import { open, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
-import { checkSnapshot, type ReadFile, readSnapshot } from '../../logfmt/snapshot.ts';
+import { checkSnapshot, hasSnapshotMagic, type ReadFile, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { createUnreadableLogError } from './read-error.ts';
 
@@ -66,6 +66,15 @@ export async function* verifySnapshots(dataDirectory: string): AsyncGenerator<Sn
       if (!isNotFoundError(error)) throw createUnreadableLogError(path, error);
     }
   }
+}
+
+/** Verifies a file that may be a snapshot. Undefined if it is none, or unreadable. Errors: `unsupported`. */
+export async function verifyLoneSnapshot(path: string): Promise<SnapshotReport | undefined> {
+  if (!(await withFileReader(path, hasSnapshotMagic).catch(() => false))) return undefined;
+  const info = await verifySnapshotFile(path);
+  const nameIndex = SNAPSHOT_NAME_PATTERN.exec(basename(path))?.[1];
+  const index = BigInt(nameIndex ?? info?.index ?? 0);
+  return { file: path, snapshotOf: String(index), ok: info !== undefined && BigInt(info.index) === index };
 }
 
 async function withFileReader<T>(path: string, action: (read: ReadFile) => Promise<T>): Promise<T> {

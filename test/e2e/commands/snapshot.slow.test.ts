@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
@@ -27,6 +27,11 @@ it('any node saves everything that was acknowledged, to a new file', async () =>
   const shown = JSON.parse((await run('snapshot', 'inspect', file, '--json')).stdout);
   const verified = JSON.parse((await run('log', 'verify', file, '--json')).stdout);
   expect(verified).toEqual({ file, snapshotOf: String(shown.index), ok: true });
+  await writeFile(`${file}.cut`, (await readFile(file)).subarray(0, -1));
+  expect(await run('log', 'verify', `${file}.cut`)).toMatchObject({
+    code: 65,
+    stdout: `${file}.cut: DAMAGED, a snapshot\n`,
+  });
   expect(shown).toMatchObject({
     index: JSON.parse(saved.stdout).index,
     keys: 3,
