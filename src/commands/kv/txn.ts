@@ -30,7 +30,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
 
   static override flags = {
     ...transactionFlags,
-    ttl: leaseTtlFlag({ description: 'Expire the keys that the transaction sets after this time.' }),
+    ttl: leaseTtlFlag({ description: 'Give this TTL to every key that the transaction sets.' }),
     ...requestFlags,
   };
 
