@@ -51,8 +51,9 @@ export class NodeRun extends BaseCommand {
 
   static override description =
     prose`Creates the data directory if needed, and saves the settings there, so a restart needs only --data-dir (and
---machine, for your own state machine). The flags --auto-join, --established, --keep-damaged and --no-quick-http are not
-saved. You can also set each flag in the environment, such as RAFT_NODE_DATA_DIR for --data-dir. Flags take precedence.
+--machine, for your own state machine). The flags --auto-join, --established, --keep-damaged, --moved and
+--no-quick-http are not saved. You can also set each flag in the environment, such as RAFT_NODE_DATA_DIR for --data-dir.
+Flags take precedence.
 
 SIGTERM, SIGINT and SIGHUP stop the node cleanly. The exit code is 65 if the data is damaged and the node does not
 rebuild it from its peers, 73 if the directory or the port is in use, and 78 if the configuration is inconsistent.`;
