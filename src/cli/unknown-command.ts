@@ -27,7 +27,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],
   'cluster down': ['destroy', 'shutdown'],
 
-  'cluster status': ['list', 'ls', 'ps', 'info', 'show', 'health'],
+  'cluster status': ['list', 'ls', 'ps', 'info', 'show', 'health', 'stat', 'stats', 'state'],
   'config get': ['list', 'ls', 'show', 'members', 'peers', 'list-peers', 'member'],
   'leader show': ['get', 'who', 'status'],
   'leader transfer': ['move', 'move-leader', 'change', 'set', 'step-down'],

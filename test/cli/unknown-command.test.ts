@@ -22,6 +22,7 @@ describe('an unknown command', () => {
     [['stats'], 'Unknown command: "stats".', 'Did you mean: raft status'],
     [['inspect', 'x.log'], 'Unknown command: "inspect".', 'Did you mean: raft log inspect x.log'],
     [['cluster', 'ps'], 'Unknown command: "cluster ps".', 'Did you mean: raft cluster status'],
+    [['cluster', 'stat'], 'Unknown command: "cluster stat".', 'Did you mean: raft cluster status'],
     [['cluster', 'sop'], 'Unknown command: "cluster sop".', 'Did you mean: raft cluster top'],
     [['membr', 'list'], 'Unknown command: "membr".', 'Did you mean: raft member list'],
     [['stop'], 'Unknown command: "stop".', 'Did you mean: raft cluster --help'],
