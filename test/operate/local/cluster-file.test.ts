@@ -3,8 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { createCluster, markEstablished, readCluster, selectNodes } from '../../../src/operate/local/cluster-file.ts';
-import { CLUSTER_FILE, formatDirFlagIfNeeded } from '../../../src/operate/local/names.ts';
+import {
+  createCluster,
+  markEstablished,
+  peekCluster,
+  readCluster,
+  selectNodes,
+} from '../../../src/operate/local/cluster-file.ts';
+import { CLUSTER_FILE, formatDirFlagIfNeeded, TLS_DIR } from '../../../src/operate/local/names.ts';
 import { addToClusterFile, removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
 import { parseNodeId } from '../../../src/raft/model/brands.ts';
 
@@ -221,4 +227,14 @@ describe('the --dir of a suggested command', () => {
     vi.stubEnv('RAFT_SERVER', '');
     expect(formatDirFlagIfNeeded(dir)).toBe('');
   });
+});
+
+it('peeks at the names of a TLS cluster without replacing its missing certificates', async () => {
+  await createCluster(dir, { ...PLAN, tls: true });
+  await rm(join(dir, TLS_DIR), { recursive: true });
+
+  const cluster = await peekCluster(dir);
+
+  expect(cluster?.nodes.map(({ name }) => name)).toEqual(['node1', 'node2', 'node3']);
+  expect(await readdir(dir)).not.toContain(TLS_DIR);
 });
