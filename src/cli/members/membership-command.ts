@@ -13,6 +13,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
@@ -137,7 +138,7 @@ function formatMembers({ voters, learners }: Membership, view: ClusterView): str
   const formatNames = (members: Membership['voters']): string =>
     members
       .map(({ id }) => getNodeNameOrId(view, id))
-      .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+      .toSorted(compareNaturally)
       .join(', ');
   return `voters ${formatNames(voters)}${learners.length === 0 ? '' : `; learners ${formatNames(learners)}`}`;
 }

@@ -1,3 +1,4 @@
+import { compareNaturally } from '../../lib/text/format.ts';
 import { compareNodeIds, parseNodeId } from '../../raft/model/brands.ts';
 
 interface SortableNode {
@@ -8,7 +9,7 @@ interface SortableNode {
 
 /** Orders nodes by name (`node9` before `node10`). Falls back to the id, then to the URL. */
 export function compareNodes(a: SortableNode, b: SortableNode): number {
-  if (a.name !== null && b.name !== null) return a.name.localeCompare(b.name, 'en', { numeric: true });
+  if (a.name !== null && b.name !== null) return compareNaturally(a.name, b.name);
   const [idA, idB] = [parseNodeId(a.id ?? ''), parseNodeId(b.id ?? '')];
   if (idA !== undefined && idB !== undefined) return compareNodeIds(idA, idB);
   return (a.url ?? '') < (b.url ?? '') ? -1 : 1;

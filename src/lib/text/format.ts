@@ -111,3 +111,8 @@ function formatShortNumber(value: number): string {
   const short = value < 9.95 ? value.toFixed(1) : value.toFixed(0);
   return short.replace(/\.0$/, '');
 }
+
+/** Orders names and versions with their numbers by value, so that `node2` comes before `node10`. */
+export function compareNaturally(a: string, b: string): number {
+  return a.localeCompare(b, 'en', { numeric: true });
+}

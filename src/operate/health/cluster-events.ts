@@ -1,4 +1,4 @@
-import { formatDuration } from '../../lib/text/format.ts';
+import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { ServiceEvent } from '../../raft/stats.ts';
 import type { Observation, ObservedNode } from './observation.ts';
@@ -74,7 +74,7 @@ function toMembershipEvent(event: Members, previous: Members, getName: (id: stri
   const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
   const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
   if (first === undefined) {
-    const voterNames = voters.map(getName).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+    const voterNames = voters.map(getName).sort(compareNaturally);
     const names = [...learners.map((id) => `${getName(id)} (learner)`), ...voterNames];
     return { atMs, node: '', type, message: `members are now ${names.join(', ')}`, index };
   }

@@ -1,3 +1,4 @@
+import { compareNaturally } from '../../lib/text/format.ts';
 import { peekCluster } from './cluster-file.ts';
 
 /** Matches `ID`, `ID, ID` or `node ID`, except within a path or a command's arguments. */
@@ -29,7 +30,7 @@ export class NodeNameResolver {
   #formatNames(ids: readonly string[]): string | undefined {
     if (ids.every((id) => this.#nameById.get(id) === undefined)) return undefined;
     const names = ids.map((id) => this.#nameById.get(id) ?? id);
-    return names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(', ');
+    return names.sort(compareNaturally).join(', ');
   }
 
   async #loadNames(ids: readonly string[]): Promise<void> {

@@ -1,6 +1,7 @@
 // Health rules for etcd: slow disks and links, lagging members, frequent elections, promotable learners and mixed
 // versions. A reading is one scrape of a member's `/metrics`.
 
+import { compareNaturally } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGauge } from '../metrics.ts';
@@ -167,7 +168,7 @@ function countLeaderChanges({ running }: EtcdObservation): number {
 
 export const findMixedVersions: EtcdRule = ({ running }) => {
   const versions = [...new Set(running.flatMap(({ reported }) => reported.version ?? []))];
-  versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  versions.sort(compareNaturally);
   const [oldest = '', newest = ''] = [versions[0], versions.at(-1)];
   if (versions.length < 2) return [];
   const versionTexts = versions.map((version) => {
