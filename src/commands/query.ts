@@ -12,7 +12,7 @@ export class SendQuery extends BaseCommand {
   static override description =
     prose`A query is read-only, and sees every acknowledged command. For a state machine built with defineMachine, pass
 the query name and its input; the result is printed as JSON. Other state machines receive the text unchanged. The exit
-code is 2 if the query fails.`;
+code is 2 if the state machine rejects the query.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> size',

@@ -23,7 +23,7 @@ import { requireRedirectedInput } from '../io/binary-streams.ts';
 
 export const logArgument = {
   log: optionalArgument(
-    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name. Except for dump and export, an etcd database or backup also works. Default: the local cluster or, in a terminal, the server installed on this host.',
+    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name. An etcd database or backup also works, except with raft log dump and raft log export. Default: the local cluster or, in a terminal, the server installed on this host.',
   ),
 };
 

@@ -17,8 +17,8 @@ has checksums. "command" is base64. In raft's own logs, "text" is null if the co
 it describes the command. Index and term are strings, so that JSON parsers do not round them. Entries with a timestamp
 also have "time", from the leader's clock.
 
-Damage is always included, with the fields offset, length, problem and detail. If you pass a data directory, every
-object also names its "segment". Safe to run on a live node.`;
+Damage is always included, with the fields offset, length, problem and detail. If you pass a data directory that stores
+its log in segment files, every object also names its "segment". Safe to run on a live node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

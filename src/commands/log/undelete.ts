@@ -37,7 +37,7 @@ txn. The exit code is 3 if there is nothing to list or write. Neither the data n
   static override strict = false;
 
   static override args = {
-    log: optionalArgument('An etcd data directory or backup. In a terminal, defaults to the installed etcd.'),
+    log: optionalArgument('A single etcd data directory or backup. In a terminal, defaults to the installed etcd.'),
     names: optionalArgument('Only these objects, such as deployment/api or configmaps, or these keys.'),
   };
 
