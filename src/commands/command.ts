@@ -25,8 +25,8 @@ the state machine rejected the command, 69 if it was not applied, and 75 if the 
 
 With -, each line of standard input is a command. Commands are sent in batches and applied in order. If a line is
 invalid or cannot be committed, the run stops and reports its line number. Commands that the state machine rejects do
-not stop the run, and are reported at the end. For the key-value store, a file of up to 64 MiB is validated before
-anything is sent.`;
+not stop the run, and are reported at the end. For the key-value store, if standard input is redirected from a file of
+up to 64 MiB, every line is validated before anything is sent.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'put greeting hello'",

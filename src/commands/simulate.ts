@@ -69,7 +69,7 @@ output then shows a reduced list of faults, and a command that reproduces the fa
     }),
     machine: Flags.string({
       description:
-        'Check that your state machine is deterministic. The file must export the result of defineMachine, or createMachine() and command(random).',
+        'Check that your state machine is deterministic. The file must export either the result of defineMachine, or two functions: createMachine() and command(random).',
       helpValue: 'FILE',
     }),
     record: recordingFileFlag({

@@ -88,7 +88,9 @@ export const serverFlags = {
     parse: async (text, command) =>
       parseNodeUrls(text, getTlsFilesFromEnv() === undefined ? inferDefaultScheme(command) : 'https'),
   })(),
-  tls: createTlsFlag('TLS client certificate. Default: $RAFT_TLS, or the one in the cluster directory.'),
+  tls: createTlsFlag(
+    'TLS client certificate. Default: the one in the cluster directory, or $RAFT_TLS if you connect by address.',
+  ),
 };
 
 /** The flags of a command that sends requests to a cluster. */

@@ -12,7 +12,7 @@ export class ClusterStart extends BaseCommand {
 
   static override description =
     prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips nodes
-that are already running or were removed from the cluster.`;
+that are already running. Nodes that were removed from the cluster are skipped too, but naming one is an error.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2 node3'];
 

@@ -40,8 +40,9 @@ different entries with the same index and term), or if damage leaves nothing to 
 index in common. Safe to run on live nodes.
 
 With --keys, lists the keys that differ between two backups, members or points in time. To choose a point, write
-PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same cluster are compared at their newest
-common committed index or, for etcd, revision. The exit code is 3 if there are differences.`;
+PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same raft cluster are compared at their newest
+common committed index, and members of the same etcd cluster at their newest common revision. The exit code is 3 if
+there are differences.`;
 
   static override usage = [
     'log diff [LOGS...] [--entries]',

@@ -13,12 +13,13 @@ export class LogDump extends LogCommand {
 
   static override description =
     prose`Each entry has the fields offset, index, term, size, kind, command and text, plus checksum if the log format
-has checksums. "command" is base64. In raft's own logs, "text" is null if the command is not UTF-8; for other systems,
-it describes the command. Index and term are strings, so that JSON parsers do not round them. Entries with a timestamp
-also have "time", from the leader's clock.
+has checksums. "command" is base64. In raft's own logs, "text" is null if the entry has no text (a no-op, for example)
+or is not UTF-8; for other systems, it describes the command. Index and term are strings, so that JSON parsers do not
+round them. Entries with a timestamp also have "time", from the leader's clock.
 
-Damage is always included, with the fields offset, length, problem and detail. If you pass a data directory that stores
-its log in segment files, every object also names its "segment". Safe to run on a live node.`;
+Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. If you
+pass a data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live
+node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

@@ -34,8 +34,8 @@ export class LogInspect extends LogCommand {
 
   static override description =
     prose`In a terminal, opens a full-screen viewer: press ? for help, s to show the state (raft's own logs only), and q
-to quit. Otherwise prints a table, or one object per line with --json. Damage is always shown, even if you filter the
-entries. Safe to run on a live node, where a write in progress does not count as damage.`;
+to quit. Otherwise prints a table, or one object per line with --json. Filters do not hide damage, except outside the
+range set by --from and --to. Safe to run on a live node, where a write in progress does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
@@ -48,7 +48,11 @@ entries. Safe to run on a live node, where a write in progress does not count as
   static override args = logArgument;
 
   static override flags = {
-    follow: Flags.boolean({ char: 'f', description: 'Keep printing new entries until --to or Ctrl-C.' }),
+    follow: Flags.boolean({
+      char: 'f',
+      description:
+        'Keep printing new entries until you press Ctrl-C. Also stops at the --to index, unless the log is stored in .wal files.',
+    }),
     ...replayMachineFlag,
     ...backupFlag,
     ...secretsFlags,

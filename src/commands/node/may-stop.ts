@@ -28,7 +28,9 @@ spared. A reservation lasts until the node has restarted and caught up, or until
   static override args = { node: requiredArgument('The name, ID or address of the node.') };
 
   static override flags = {
-    reserve: leaseTtlFlag({ description: 'Reserve the right to stop this node, for this long.' }),
+    reserve: leaseTtlFlag({
+      description: 'Reserve this node so that you can stop it safely. The reservation expires after this time.',
+    }),
     share: Flags.boolean({
       description: 'With --reserve: succeed even if this node is already reserved.',
       dependsOn: ['reserve'],

@@ -71,7 +71,9 @@ If the prefix is empty or the backup is from another cluster, a warning shows ho
       exclusive: ['to'],
     }),
     ...pointInTimeFlags,
-    machine: createMachineFlag('Your state machine file. Needed to restore to a point between two snapshots.'),
+    machine: createMachineFlag(
+      'Your state machine file, if you use one. Needed to replay the entries that follow a snapshot in a backup.',
+    ),
     prefix: Flags.string({ description: 'Restore the keys with this prefix.', helpValue: 'PREFIX', dependsOn: ['to'] }),
     to: Flags.string({
       description: 'The running cluster: its directory, or node addresses.',
