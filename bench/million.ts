@@ -62,13 +62,13 @@ await withCluster(3, async ({ dir, leaderUrl }) => {
   }
   const series = (valuesOf: (of: Samples) => readonly (number | null)[]): readonly Series[] =>
     nodes.map(({ name }) => ({
-      name: name === away.name ? `${name}, away` : name,
+      name: name === away.name ? `${name} (down)` : name,
       values: valuesOf(samples.get(name) ?? { applied: [], disk: [], memory: [] }),
     }));
   const ofLeader = samples.get(leader)?.applied ?? [];
   const rate = ofLeader.map((value, i) => (value ?? 0) - (ofLeader[i - 1] ?? 0));
   const chart = drawChart(
-    'A million writes, while one of three nodes is away',
+    'A million writes while one of three nodes is down',
     [
       { title: 'writes per second', series: [{ name: 'cluster', values: rate }] },
       { title: 'disk, MiB', series: series(({ disk }) => disk) },

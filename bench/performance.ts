@@ -61,7 +61,7 @@ function drawThroughput(points: readonly Point[]): string {
         .map(({ rounds }) => computeMedian(rounds.map((round) => round[name].perSecond))),
     })),
   }));
-  return drawBars('Requests a second', plots);
+  return drawBars('Requests per second', plots);
 }
 
 /** etcd is left out, because its clients share a few connections. */

@@ -1,6 +1,6 @@
 /**
  * Plays the story of the tutorial on a real cluster, and draws it as an animated SVG: five nodes, the leader is killed,
- * writes go on, its log is damaged and repaired.
+ * writes continue, its log is damaged and repaired.
  *
  *   npm run build && npx tsx scripts/readme-picture.ts
  */
@@ -24,7 +24,7 @@ const STORY: readonly (readonly [command: string, readings: number])[] = [
   ['raft cluster up -n 5 --detach', 1],
   ['raft kv put color blue && raft kv put size large', 0.8],
   ['raft cluster kill LEADER   # the leader', 0.8],
-  ['raft kv put color green   # writes go on', 0.6],
+  ['raft kv put color green   # writes continue', 0.6],
   ['raft top --once', 2],
   ['printf X | dd of=raft-data/LEADER/log/00000000000000000001.log bs=1 seek=100 conv=notrunc status=none', 0.8],
   ['raft log inspect LEADER | cat', 1.8],
