@@ -21,7 +21,8 @@ export class SendCommand extends BaseCommand {
 
   static override description =
     prose`Retries until the command succeeds or the timeout expires, but never applies it twice. The exit code is 2 if
-the state machine rejected the command, 69 if it was not applied, and 75 if the outcome is unknown.
+the state machine rejected the command, 69 if the cluster was unavailable and did not apply it, and 75 if the outcome is
+unknown.
 
 With -, each line of standard input is a command. Commands are sent in batches and applied in order. If a line is
 invalid or cannot be committed, the run stops and reports its line number. Commands that the state machine rejects do

@@ -46,7 +46,7 @@ export const selectionFlags = {
   grep: Flags.string({ description: 'Only entries whose text matches this regular expression.', helpValue: 'PATTERN' }),
   where: Flags.string({
     description:
-      'Only entries that match this condition on index, term, offset, size, kind, text, op, key, value, session, sequence, time or caller.',
+      'Only entries that match this Common Expression Language (CEL) condition. Its variables are index, term, offset, size, kind, text, op, key, value, session, sequence, time and caller.',
     helpValue: 'CONDITION',
   }),
 };

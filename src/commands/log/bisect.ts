@@ -31,8 +31,9 @@ export class LogBisect extends LogCommand {
   static override summary = 'Find the first entry after which a condition holds.';
 
   static override description =
-    prose`Replays the log, from the first entry or from a snapshot, and tests the condition after each entry. The exit
-code is 3 if it never becomes true. Safe to run on a live node.
+    prose`Replays the log, from the first entry or from a snapshot, and tests the condition after each entry. Reports
+the first entry that changes it from false to true. The exit code is 3 if there is no such entry. Safe to run on a live
+node.
 
 The condition is written in the Common Expression Language (CEL). Its variables are "state" (a map of keys to values)
 and the entry's "index", "term", "kind", "op", "key" and "value". Reading a missing key makes the condition false. With

@@ -36,8 +36,8 @@ export class LogDiff extends LogCommand {
     prose`Shows where the logs diverge, what each contains after that point, which one is newest, and the last index
 known to be committed. For raft's own logs, the commit index is in the data directory, not in the log files. Consul,
 Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they have different committed entries, or
-different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if the logs have no
-index in common. Safe to run on live nodes.
+different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
+nothing to compare, as with two older segments that do not overlap. Safe to run on live nodes.
 
 With --keys, lists the keys that differ between two backups, members or points in time. To choose a point, write
 PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same raft cluster are compared at their newest

@@ -30,9 +30,9 @@ export class LogExport extends LogCommand {
     prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damaged ranges are
 skipped, and counted on standard error. Safe to run on a live node.
 
---format original writes a log file for peterbourgon/raft. That library treats every entry as committed, so only entries
-known to be committed are written. A log file does not record its commit index, so pass a data directory or
---committed.`;
+--format original works only on raft's own logs, and writes a log file for peterbourgon/raft. That library treats every
+entry as committed, so only entries known to be committed are written. A log file does not record its commit index, so
+pass a data directory or --committed.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --output log.ndjson',
@@ -47,7 +47,7 @@ known to be committed are written. A log file does not record its commit index, 
     format: Flags.option({ description: 'Output format.', options: FORMATS, default: 'ndjson' as const })(),
     output: Flags.string({
       char: 'o',
-      description: 'Write to this new file instead of standard output (-).',
+      description: 'Write to this new file. Default: - (standard output).',
       helpValue: 'FILE',
     }),
     committed: createIndexFlag('With --format original, treat entries up to this index as committed.'),

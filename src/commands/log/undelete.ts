@@ -22,8 +22,9 @@ export class LogUndelete extends LogCommand {
   static override description =
     prose`Finds deletions in the log, the database's old revisions, and any backups. The list omits events, leases, and
 objects that controllers recreate. With --output, writes each selected object as it was before its deletion began, and
-prints the kubectl commands that restore it. Plain keys, selected by name or --prefix, are written as input for etcdctl
-txn. The exit code is 3 if there is nothing to list or write. Neither the data nor the cluster is modified.`;
+prints the kubectl commands that restore it. If you select by etcd key or --prefix, the file is input for etcdctl txn
+instead, even for Kubernetes objects. The exit code is 3 if there is nothing to list or write. Neither the data nor the
+cluster is modified.`;
 
   static override usage = 'log undelete [LOG] [NAMES...] [FLAGS]';
 

@@ -16,7 +16,8 @@ export class TlsRenew extends BaseCommand {
   static override description =
     prose`Reissues the files from raft tls issue with new keys. Copy them over the old ones in any order: nodes and
 clients reload them without a restart. To rotate the CA too, renew with --new-ca and distribute all files, then renew
-with --forget-old-ca and distribute them again. Certificates and tokens from the old CA work until that last step.`;
+with --forget-old-ca and distribute them again. After that last step, nodes reject the old CA's certificates and tokens
+on new connections. To close existing connections, restart each node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

@@ -8,7 +8,7 @@ import { readPem, toPemFile } from '../../net/tls/pem.ts';
 export class TlsShow extends BaseCommand {
   static override summary = 'Show the name, role and expiry date of certificates.';
 
-  static override description = prose`Reads any PEM file, including those of other tools.`;
+  static override description = prose`Reads any PEM file, including files created by other tools.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> tls/ann.pem'];
 
