@@ -1,5 +1,6 @@
 import { loadSnapshotArgument, pointInTimeFlags, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { alignRight, type Column, renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
@@ -18,7 +19,12 @@ export class SnapshotInspect extends BaseCommand {
 
   static override args = snapshotArgument;
 
-  static override flags = pointInTimeFlags;
+  static override flags = {
+    ...pointInTimeFlags,
+    machine: createMachineFlag(
+      'Your state machine file, if you use one. Needed to replay the entries that follow a snapshot in a backup.',
+    ),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);

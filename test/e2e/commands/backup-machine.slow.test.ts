@@ -48,6 +48,8 @@ it('restores and recovers a defined machine, with commands that work as printed'
   expect(lastLine).toMatch(/^\S+ \S+ {2}The backup ends at index \d+\.\n$/);
   expect((await raft(['backup', 'list', backup])).stdout).toMatch(/needs --machine .*"queue".*--index \d+\./s);
   expect((await raft(['backup', 'verify', backup, '--machine', FILE])).stdout).toMatch(/restorable .*All files/s);
+  expect((await raft(['snapshot', 'inspect', backup])).stderr).toContain('Add --machine FILE');
+  expect((await raft(['snapshot', 'inspect', backup, '--machine', FILE])).stdout).toMatch(/ok, the state of .*"queue"/);
 
   const url = await unusedUrl();
   const restore = ['snapshot', 'restore', backup, '--peers', `1=${url}`, '--output', join(directory, 'restored')];
