@@ -64,7 +64,8 @@ output then shows a reduced list of faults, and a command that reproduces the fa
       max: 256,
     }),
     faults: Flags.string({
-      description: 'Inject only the faults with these numbers, or "none".',
+      description:
+        'Inject only these faults, numbered as in the output of a failed run. Use "none" to inject no faults.',
       helpValue: 'N[,N]',
     }),
     machine: Flags.string({

@@ -18,7 +18,9 @@ export const secretsFlags = {
     description: "Show passwords, tokens and private keys in other systems' logs.",
     exclusive: ['mask'],
   }),
-  mask: Flags.boolean({ description: 'Also mask passwords, tokens and private keys in JSON output.' }),
+  mask: Flags.boolean({
+    description: "Mask passwords, tokens and private keys in other systems' logs, even in JSON output.",
+  }),
 };
 
 interface SecretsFlags {

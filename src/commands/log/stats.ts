@@ -47,7 +47,10 @@ prefix.`;
     }),
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
     ...secretsFlags,
-    mask: { ...secretsFlags.mask, description: 'Mask passwords, tokens and private keys. This is the default.' },
+    mask: {
+      ...secretsFlags.mask,
+      description: "Mask passwords, tokens and private keys in other systems' logs. This is the default.",
+    },
     ...selectionFlags,
     ...dirFlags,
   };

@@ -17,13 +17,14 @@ const VALIDITY_DAYS_MAX = 3_650;
 const CLIENT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 
 export class TlsIssue extends BaseCommand {
-  static override summary = 'Issue a certificate or a token for a node, a person or a program.';
+  static override summary = 'Issue a certificate for a node, or a certificate or token for a person or a program.';
 
   static override description =
-    prose`Writes one file with the private key, the certificate and the CA certificate. Its owner passes it with --tls
-or RAFT_TLS. The read role allows reads, the write role adds writes, and the admin role adds membership changes,
-leadership transfers, stop reservations and raft upgrade finish. The log records the name with each write. Clients that
-cannot use a certificate can send a token instead, in the header "Authorization: Bearer TOKEN".`;
+    prose`Writes one file with the private key, the certificate and the CA certificate. Pass the file with --tls; client
+commands also read its path from RAFT_TLS. The read role allows reads, the write role adds writes, and the admin role
+adds membership changes, leadership transfers, stop reservations and raft upgrade finish. The log records the name with
+each write. Clients that cannot use a certificate can send a token instead, in the header "Authorization: Bearer
+TOKEN".`;
 
   static override usage = [
     'tls issue NAME --role read|write|admin [--token]',

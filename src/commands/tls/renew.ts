@@ -11,7 +11,7 @@ import {
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {
-  static override summary = 'Renew all certificates issued by a certificate authority (CA).';
+  static override summary = 'Renew all certificates in the directory of a certificate authority (CA).';
 
   static override description =
     prose`Reissues the files from raft tls issue with new keys. Copy them over the old ones in any order: nodes and
