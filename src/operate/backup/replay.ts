@@ -1,8 +1,13 @@
 import { Replay } from '../../inspect/replay/replay.ts';
-import { createOtherVersionError } from '../../lib/errors.ts';
+import { createOtherVersionError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
-import { canOwnSnapshot, describeMismatch, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import {
+  canOwnSnapshot,
+  describeMachine,
+  describeMismatch,
+  WrongMachineError,
+} from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
@@ -11,6 +16,9 @@ import type { EntriesFile } from './directory.ts';
 import { createDamagedFileError, type EntryBatch, getEntryTimeMs, MachineNeededError } from './files.ts';
 
 const MACHINE_MISMATCH_HINT = '. The code in --machine may differ from what the nodes run, or be nondeterministic';
+
+/** `Replay` tracks the values of one key, or else of all keys. The empty key never exists, so it tracks none. */
+const NO_KEY = '';
 
 /** Replays a backup's entries on a snapshot. If the state machine's code is missing, tracks only the log position. */
 export class BackupReplay {
@@ -22,15 +30,11 @@ export class BackupReplay {
 
   /** Omit `machine` for the key-value store. Throws `configuration` if `machine` cannot load the snapshot. */
   constructor(startSnapshot: Snapshot, machine?: MachineType) {
-    if (machine !== undefined) requireLoadableSnapshot(startSnapshot, machine);
     this.#mismatchHint = machine === undefined ? '' : MACHINE_MISMATCH_HINT;
     this.#startSnapshot = startSnapshot;
     this.#info = startSnapshot.info;
-    // The second argument is a key whose values to track. The empty key never exists, so nothing is tracked.
-    this.#replay =
-      machine !== undefined || getSnapshotMachineName(startSnapshot) === 'kv'
-        ? new Replay(startSnapshot, '', machine?.create())
-        : undefined;
+    if (machine !== undefined) this.#replay = loadIntoMachine(startSnapshot, machine);
+    else if (getSnapshotMachineName(startSnapshot) === 'kv') this.#replay = new Replay(startSnapshot, NO_KEY);
   }
 
   get info(): SnapshotInfo {
@@ -112,13 +116,21 @@ export class BackupReplay {
   }
 }
 
-/** Throws `configuration` if another machine wrote the snapshot, or if `machine` cannot load snapshots. */
-function requireLoadableSnapshot(snapshot: Snapshot, machine: MachineType): void {
+/** Throws `configuration` if another machine wrote the snapshot, or if `machine` cannot load it. */
+function loadIntoMachine(snapshot: Snapshot, machine: MachineType): Replay {
   const owner = getSnapshotMachineName(snapshot);
+  const suggestions = [owner === 'kv' ? 'Omit --machine.' : 'Pass that state machine: --machine FILE'];
   if (!canOwnSnapshot(machine.name, owner))
-    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, [
-      owner === 'kv' ? 'Omit --machine.' : 'Pass that state machine: --machine FILE',
-    ]);
-  if (machine.create().restore === undefined)
+    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, suggestions);
+  const instance = machine.create();
+  if (instance.restore === undefined)
     throw new WrongMachineError('The state machine in --machine has no restore(), so it cannot load a snapshot.');
+  try {
+    return new Replay(snapshot, NO_KEY, instance);
+  } catch (error) {
+    if (error instanceof RaftError) throw error;
+    // A plain machine has no name to compare, so its own `restore` is the first to notice a foreign snapshot.
+    const message = `The state machine in --machine cannot load the snapshot of ${describeMachine(owner)}`;
+    throw new WrongMachineError(`${message}: ${getErrorMessage(error)}`, suggestions);
+  }
 }

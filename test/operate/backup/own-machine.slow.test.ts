@@ -96,6 +96,19 @@ it('says what needs the machine, and refuses a wrong one', async () => {
   expect(() => compareKeys(keys, saved, '')).toThrow(/"kv".*"queue"/);
 });
 
+it('refuses a plain machine that cannot load the snapshot', async () => {
+  await using store = await startNode(createOptions());
+  const dir = temporaryDirectory();
+  await backUp(store, dir);
+  const restore = () => {
+    throw new SyntaxError('not a list of accounts');
+  };
+  const bank = { ...machine, name: 'custom', create: () => ({ ...getBuiltInType('echo').create(), restore }) };
+  await expect(verifyBackup(await listBackup(dir), undefined, bank)).rejects.toMatchObject(
+    failure('configuration', /cannot load the snapshot of the key-value store.*not a list of accounts/),
+  );
+});
+
 it('compares a state that is too large for the hashes of a node with a later snapshot', async () => {
   const node = await startNode({ machine: queue, ...createOptions() });
   onTestFinished(node.stop);
