@@ -42,7 +42,10 @@ export function resolveNodeSettings(
 ): NodeSettings {
   const id = flags.id ?? savedSettings?.id;
   if (id === undefined)
-    throw createUsageError('A new node needs an id.', [`Add ${format('id', 1)}, or another number.`]);
+    throw createUsageError('A new node needs an id.', [
+      `If this node has run before, check that ${dataDir} is the right directory, and that its disk is mounted.`,
+      `Otherwise add ${format('id', 1)}, or another number.`,
+    ]);
   const machine = flags.machine ?? getDefaultMachine(savedSettings);
   requireSavedMachine(machine, savedSettings, format);
   if (flags.join !== undefined && flags.peers !== undefined)

@@ -20,6 +20,12 @@ afterEach(() => rm(dataDir, { recursive: true, force: true }));
 describe('the settings of a new node', () => {
   const settings = (flags: NodeFlags) => resolveNodeSettings({ id: nodeId('1'), ...flags }, undefined, dataDir);
 
+  it('need an id, but the error first asks whether the disk of an old node is missing', () => {
+    expect(() => resolveNodeSettings({}, undefined, dataDir)).toThrow(
+      expect.objectContaining({ suggestions: [expect.stringContaining('mounted'), expect.stringContaining('--id 1')] }),
+    );
+  });
+
   it('have the address that --peers gives it', () => {
     expect(settings({ peers: PEERS })).toMatchObject({
       name: 'node-1',
