@@ -86,6 +86,8 @@ function rewordOclifMessage(message: string): string {
       .replace(/^Missing (\d+) required args:.*$/s, '$1 arguments are missing')
       .replace(/^Nonexistent flags?: /, 'Unknown flag: ')
       .replace(/^Expected (--[\w-]+)=(.*) to be one of: (.*)$/s, '$1 must be one of $3, not "$2"')
+      .replace(/All of the following must be provided when using (--[\w-]+): /g, '$1 needs ')
+      .replace(/(--[\w-]+)(?:=.*?)? cannot also be provided when using /g, '$1 cannot be combined with ')
       .trimEnd()
   );
 }

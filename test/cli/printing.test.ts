@@ -1,3 +1,4 @@
+import { Flags, Parser } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
 import { prose } from '../../src/cli/base-command.ts';
 import { renderFailure, toFailure, toFailureJson } from '../../src/cli/failure.ts';
@@ -30,6 +31,19 @@ describe('a failure', () => {
       error: { code: 'not-leader', message: 'Not me.', suggestions: ['raft leader show'], leader },
     });
     expect(renderFailure(failure)).toBe('Error: Not me.\n  raft leader show\n');
+  });
+
+  it.each([
+    [['--standby'], '--standby needs --join.'],
+    [['--join', 'a b', '--alone'], '--join cannot be combined with --alone.'],
+  ])('names the flags that do not go together: %s', async (argv, message) => {
+    const flags = {
+      join: Flags.string(),
+      standby: Flags.boolean({ dependsOn: ['join'] }),
+      alone: Flags.boolean({ exclusive: ['join'] }),
+    };
+
+    expect(await Parser.parse(argv, { flags }).catch(toFailure)).toMatchObject({ message, exitCode: 2 });
   });
 
   it('that is unexpected has exit code 1, and tells how to see more', () => {
