@@ -39,10 +39,10 @@ Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they
 different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
 nothing to compare, as with two older segments that do not overlap. Safe to run on live nodes.
 
-With --keys, lists the keys that differ between two backups, members or points in time. To choose a point, write
-PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same raft cluster are compared at their newest
-common committed index, and members of the same etcd cluster at their newest common revision. The exit code is 3 if
-there are differences.`;
+With --keys, lists the keys that differ between two members, points in time, or backups of etcd, Consul, Nomad or Vault.
+To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same raft cluster are
+compared at their newest common committed index, and members of the same etcd cluster at their newest common revision.
+The exit code is 3 if there are differences.`;
 
   static override usage = [
     'log diff [LOGS...] [--entries]',
