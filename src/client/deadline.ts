@@ -111,7 +111,7 @@ export function createDeadlineError(
   return new RaftError(
     code,
     `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${obstacle === undefined ? '' : ` ${obstacle.message}`}${NO_EFFECT_SUFFIXES[callKind]}`,
-    { suggestions: ['raft status   # shows which nodes are down'], cause: lastError },
+    { suggestions: ['raft status   # shows the cause'], cause: lastError },
   );
 }
 

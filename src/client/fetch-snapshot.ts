@@ -65,7 +65,7 @@ export async function* fetchSnapshotFromServers(
 ): AsyncGenerator<Uint8Array, void> {
   const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   let lastError = new RaftError('unreachable', 'No node answered.', {
-    suggestions: ['raft status   # shows which nodes are down'],
+    suggestions: ['raft status   # shows the cause'],
   });
   try {
     for (const server of servers) {

@@ -218,6 +218,6 @@ function createLeaderUnreachableError(
   code: 'unreachable' | 'no-leader' = 'unreachable',
 ): RaftError {
   return new RaftError(code, `The leader ${leader} cannot be reached: ${reason}.`, {
-    suggestions: ['raft status   # shows which nodes are down'],
+    suggestions: ['raft status   # shows the cause'],
   });
 }

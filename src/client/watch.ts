@@ -363,6 +363,6 @@ function createStaleServerFailure(server: string, knowsLeader: boolean): ServerF
   const message = knowsLeader
     ? `${server} is behind the other servers.`
     : `${server} has no leader, and may be behind the other servers.`;
-  const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows which nodes are down'] });
+  const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows the cause'] });
   return { server, error, reportedBy: 'client' };
 }

@@ -89,7 +89,7 @@ export class Recorder {
   /** Tells the user which files were written and how to view them. */
   renderSummary(): string {
     const { record, html } = this.#outputPaths;
-    const countAndDuration = `${pluralize(this.#overviewCount, 'overview')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
+    const countAndDuration = `${pluralize(this.#overviewCount, 'sample')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
     return [
       ...(record === undefined ? [] : [`Recorded ${countAndDuration}: raft top --replay ${quoteShellArg(record)}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),

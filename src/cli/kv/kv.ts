@@ -3,7 +3,6 @@ import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNonUtf8Line } from '../../lib/text/error-place.ts';
-import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
 import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
@@ -33,10 +32,8 @@ export async function applyTransaction(
   const result = await client.transaction(transaction);
   if (result.applied) return result;
   const failedConditions = result.failed.map(describeCondition).join('; ');
-  throw new RaftError(
-    'answered-no',
-    `Nothing was changed. Failed ${pluralizeNoun(result.failed.length, 'condition')}: ${failedConditions}.`,
-  );
+  const subject = result.failed.length === 1 ? 'This condition is' : 'These conditions are';
+  throw new RaftError('answered-no', `Nothing was changed. ${subject} false: ${failedConditions}.`);
 }
 
 /** Runs a read-only query on the key-value store. Unlike `sendKvCommand`, it appends no log entry. */

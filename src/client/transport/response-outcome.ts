@@ -196,7 +196,7 @@ export function createExchangeError(server: string, failure: Extract<ExchangeRes
 
 export function createUnreachableError(server: string, reason: string): RaftError {
   return new RaftError('unreachable', `${server} does not answer: ${reason}.`, {
-    suggestions: ['raft status   # shows which nodes are down'],
+    suggestions: ['raft status   # shows the cause'],
   });
 }
 

@@ -30,7 +30,7 @@ code is 69.`;
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {
       const message = `Could not get the member list: ${clusterView.responseSummary}.`;
-      const suggestions = ['raft status   # shows which nodes are down'];
+      const suggestions = ['raft status   # shows the cause'];
       throw clusterView.rejectionError ?? new RaftError('unreachable', message, { suggestions });
     }
     const report = buildConfigReport(clusterView, clusterView.membersSource);

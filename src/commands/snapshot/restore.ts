@@ -163,7 +163,7 @@ If the prefix is empty or the backup is from another cluster, a warning shows ho
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.rewriteSuggestedCommands(
         [
-          `Created data directories for ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
+          `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),

@@ -166,7 +166,7 @@ class RepairPlanner {
     if (entryAfter === undefined) return await this.#tryFillTrailingHole(donor, hole, from);
     const to = entryAfter.index - 1n;
     if (!(await donor.hasAllEntries(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
-    this.#copyFromDonor(hole, from, to, `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}`);
+    this.#copyFromDonor(hole, from, to, `both logs have ${describeNeighbors(hole.entryBefore, entryAfter)}`);
     return true;
   }
 
@@ -221,10 +221,10 @@ function computeLostIndexMax(
 }
 
 function describeNeighbors(entryBefore: EntryFingerprint | undefined, entryAfter: EntryFingerprint): string {
-  const afterDescription = `index ${entryAfter.index} of term ${entryAfter.term}`;
+  const afterDescription = `entry ${entryAfter.index} from term ${entryAfter.term}`;
   return entryBefore === undefined
     ? afterDescription
-    : `index ${entryBefore.index} of term ${entryBefore.term} and ${afterDescription}`;
+    : `entry ${entryBefore.index} from term ${entryBefore.term} and ${afterDescription}`;
 }
 
 function createEmptyPlan(survey: LogSurvey): RepairPlan {

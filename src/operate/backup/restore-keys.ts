@@ -49,7 +49,7 @@ export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, pr
   const [savedMachine, liveMachine] = [getSnapshotMachineName(backupSnapshot), getSnapshotMachineName(liveSnapshot)];
   if (isDefinedName(savedMachine) || isDefinedName(liveMachine))
     throw new WrongMachineError(
-      `The backup is of ${describeMachine(savedMachine)}, and the cluster runs ${describeMachine(liveMachine)}. --prefix needs the key-value store on both sides.`,
+      `--prefix works only with the key-value store. The backup is of ${describeMachine(savedMachine)}, and the cluster runs ${describeMachine(liveMachine)}.`,
       ['Restore a new cluster instead, with --peers and --output.'],
     );
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];

@@ -50,7 +50,7 @@ export function createStateFullError(stateBytesMax: number): RaftError {
 
 export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined): RaftError {
   return new RaftError('no-leader', 'There is no leader. The request was not processed.', {
-    suggestions: ['raft status   # shows which nodes are down'],
+    suggestions: ['raft status   # shows the cause'],
     ...(lastKnownLeader === undefined ? {} : { leader: lastKnownLeader }),
   });
 }

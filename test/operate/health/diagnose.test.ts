@@ -137,7 +137,7 @@ describe('a node that does not answer', () => {
     expect(problems(threeNodes({ 1: { status }, 2: { status }, 3: null }))[0]).toMatchObject({
       code: 'no-quorum',
       message:
-        'Writes are not possible: node1 and node2 have lost data and cannot vote. The lost data was seen by node 4 (not a member).',
+        'Writes are not possible: node1 and node2 have lost data and cannot vote. The loss was detected by node 4 (not a member).',
       suggestions: [
         expect.stringMatching(/^If the lost data still exists: stop node1 and node2/),
         expect.stringMatching(/^Otherwise stop all nodes, including node 4/),

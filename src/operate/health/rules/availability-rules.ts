@@ -191,7 +191,7 @@ export function findPartitionedFollowers(
   const leaderProbe = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.response;
   const reasonSuffix =
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
-  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'is' : 'are'} running, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
+  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'is' : 'are'} running, but ${formatNodeNames(leaderNodes)}, the leader, gets no response from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
   const dnsSuggestion = `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`;
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';

@@ -27,7 +27,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
-  const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${witnesses}.`;
+  const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The loss was detected by ${witnesses}.`;
   const suggestions = [
     `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
     `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
@@ -45,7 +45,7 @@ export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlyS
   const outdated = listMemberNodes(observation).filter((node) => hasLostData(node) && !diagnosed.has(node));
   return outdated.map((node) => {
     const witnesses = formatWitnessNames([node], observation.nodes);
-    const evidence = witnesses === '' ? '' : ` The lost data was seen by ${witnesses}.`;
+    const evidence = witnesses === '' ? '' : ` The loss was detected by ${witnesses}.`;
     const message = `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`;
     const suggestion = {
       localClusterArgs: `node rejoin ${node.name}`,
