@@ -5,18 +5,19 @@ type SgrCode = readonly [on: string, off: string];
 
 const BOLD: SgrCode = ['1', '22'];
 const INVERSE: SgrCode = ['7', '27'];
+const HAS_TRUE_COLOUR = process.env.COLORTERM === 'truecolor' || process.env.COLORTERM === '24bit';
 
 /**
- * Colours from the fixed part of the 256-colour palette, because colours 0 to 15 vary between terminals. Medium
- * brightness keeps them legible on both black and white, so the background need not be detected.
+ * Text has a contrast of 4.5:1 on #1e1e1e and 3.5:1 on white, so the background need not be detected. The 256-colour
+ * palette has no such orange, green or cyan, and its colours 0 to 15 vary between terminals.
  */
-const GREY = createForegroundCode(244);
-const RED = createForegroundCode(196);
-const ORANGE = createForegroundCode(166);
-const GREEN = createForegroundCode(28);
-const CYAN = createForegroundCode(30);
-const BLUE = createForegroundCode(63);
-const MAGENTA = createForegroundCode(163);
+const GREY = createForegroundCode(102);
+const RED = createForegroundCode(167, '255;56;56');
+const ORANGE = createForegroundCode(166, '218;100;0');
+const GREEN = createForegroundCode(64, '0;158;48');
+const CYAN = createForegroundCode(31, '0;151;157');
+const BLUE = createForegroundCode(68);
+const MAGENTA = createForegroundCode(199);
 
 export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   plain: [],
@@ -48,8 +49,10 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   'latency-high': [BOLD, createForegroundCode(168)],
 };
 
+const toInkColour = ([on]: SgrCode) => `${on.startsWith('38;2') ? 'rgb' : 'ansi256'}(${on.split(';').slice(2).join()})`;
+
 /** The colours of `dim`, `note` and `fatal`, as Ink names them. */
-export const BORDER_COLOURS = { dim: 'ansi256(244)', note: 'ansi256(166)', fatal: 'ansi256(196)' } as const;
+export const BORDER_COLOURS = { dim: toInkColour(GREY), note: toInkColour(ORANGE), fatal: toInkColour(RED) };
 
 export function toAnsiText(line: Line): string {
   return line.map(({ text, style }) => (text === '' ? '' : applyCodes(text, STYLE_CODES[style]))).join('');
@@ -59,6 +62,6 @@ function applyCodes(text: string, codes: readonly SgrCode[]): string {
   return codes.reduce((inner, [on, off]) => `\u001b[${on}m${inner}\u001b[${off}m`, text);
 }
 
-function createForegroundCode(colour: number): SgrCode {
-  return [`38;5;${colour}`, '39'];
+function createForegroundCode(colour: number, rgb?: string): SgrCode {
+  return [HAS_TRUE_COLOUR && rgb !== undefined ? `38;2;${rgb}` : `38;5;${colour}`, '39'];
 }

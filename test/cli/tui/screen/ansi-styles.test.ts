@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { STYLE_CODES } from '../../../../src/cli/tui/screen/ansi-styles.ts';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import type * as AnsiStyles from '../../../../src/cli/tui/screen/ansi-styles.ts';
 
 type Rgb = readonly number[];
 
@@ -11,27 +11,56 @@ const SOLARIZED = { dark: [0x00, 0x2b, 0x36], light: [0xfd, 0xf6, 0xe3] };
 /** The brightness of each step in the cube of 6x6x6 colours. */
 const CUBE_STEPS = [0, 95, 135, 175, 215, 255];
 
-it('has colours that are legible on black and on white, whatever the first 16 colours of the terminal are', () => {
-  for (const [style, codes] of Object.entries(STYLE_CODES)) {
-    const ground = colourIn(codes, 48);
-    const ink = colourIn(codes, 38);
-    if (ink === undefined) continue;
-    for (const [background, least] of [
-      [BLACK, 3.5],
-      [WHITE, 3.5],
-      [SOLARIZED.dark, 3],
-      [SOLARIZED.light, 3],
-    ] as const)
-      expect(contrast(ink, ground ?? background), `${style} on ${background}`).toBeGreaterThan(least);
-  }
+const EDITOR_GREY = [0x1e, 0x1e, 0x1e];
+
+/** The styles in orange, green and cyan. None of these among the 256 colours reaches both limits. */
+const NEED_TRUE_COLOUR = ['note', 'size', 'index', 'healthy', 'added', 'term'];
+
+afterEach(() => void vi.unstubAllEnvs());
+
+describe.each(['', 'truecolor'])('with COLORTERM=%s', (colorTerm) => {
+  it('has colours that are legible on black and on white, whatever the first 16 colours of the terminal are', async () => {
+    for (const { style, ink, ground } of await listColours(colorTerm))
+      for (const [background, least] of [
+        [BLACK, 3.5],
+        [WHITE, 3.5],
+        [SOLARIZED.dark, 3],
+        [SOLARIZED.light, 3],
+      ] as const)
+        expect(contrast(ink, ground ?? background), `${style} on ${background}`).toBeGreaterThan(least);
+  });
+
+  it('has text with a contrast of 4.5 on dark backgrounds', async () => {
+    for (const { style, ink, ground } of await listColours(colorTerm)) {
+      // These colour only the dots of charts.
+      if (/^(rate|latency)-/.test(style)) continue;
+      const least = colorTerm === '' && NEED_TRUE_COLOUR.includes(style) ? 3.9 : 4.5;
+      expect(contrast(ink, ground ?? BLACK), style).toBeGreaterThan(4.5);
+      expect(contrast(ink, ground ?? EDITOR_GREY), style).toBeGreaterThan(least);
+    }
+  });
 });
 
-/** The colour of the text (38) or behind it (48). The first 16 are refused, because themes change them. */
-function colourIn(codes: readonly (readonly [on: string, off: string])[], kind: 38 | 48): Rgb | undefined {
-  const sets = codes.map(([on]) => on).filter((on) => !/^[1-9]$/.test(on));
-  for (const on of sets) expect(on).toMatch(/^[34]8;5;(1[6-9]|[2-9]\d|\d{3})$/);
-  const number = sets.find((on) => on.startsWith(`${kind};`))?.split(';')[2];
-  return number === undefined ? undefined : rgbOf(Number(number));
+async function listColours(colorTerm: string) {
+  vi.stubEnv('COLORTERM', colorTerm);
+  // The query loads another copy of the module, which reads the variable anew.
+  const path = `../../../../src/cli/tui/screen/ansi-styles.ts?colours=${colorTerm || 256}`;
+  const { STYLE_CODES }: typeof AnsiStyles = await import(path);
+  return Object.entries(STYLE_CODES).flatMap(([style, codes]) => {
+    const sets = codes.map(([on]) => on).filter((on) => !/^[1-9]$/.test(on));
+    // The first 16 colours are refused, because themes change them.
+    for (const on of sets.filter((each) => colorTerm === '' || !each.startsWith('38;2;')))
+      expect(on).toMatch(/^[34]8;5;(1[6-9]|[2-9]\d|\d{3})$/);
+    const ink = colourIn(sets, 38);
+    return ink === undefined ? [] : [{ style, ink, ground: colourIn(sets, 48) }];
+  });
+}
+
+/** The colour of the text (38) or behind it (48). */
+function colourIn(sets: readonly string[], kind: 38 | 48): Rgb | undefined {
+  const [, mode, ...values] = sets.find((on) => on.startsWith(`${kind};`))?.split(';') ?? [];
+  if (mode === undefined) return undefined;
+  return mode === '2' ? values.map(Number) : rgbOf(Number(values[0]));
 }
 
 function rgbOf(colour: number): Rgb {
