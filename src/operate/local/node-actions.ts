@@ -12,7 +12,7 @@ import { findNodeProcess, signalNode, waitForProcessState } from './node-process
 import { createPortInUseError, getNodePort } from './prepare.ts';
 import { waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
-import { recordStop } from './stop-record.ts';
+import { readStopCause, recordStop } from './stop-record.ts';
 
 const SIGNAL_TIMEOUT_MS = 5_000;
 
@@ -85,22 +85,28 @@ export async function signalAndWait(
   command: string,
 ): Promise<void> {
   const expectedState = STATE_AFTER_SIGNAL[signal];
-  await Promise.all(nodes.map((node) => signalNode(node, signal)));
-  for (const node of nodes) {
+  const signalled = await Promise.all(nodes.map((node) => signalNode(node, signal)));
+  for (const [i, node] of nodes.entries()) {
     if (!(await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS))) {
       const message = `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
       throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
     }
-    if (signal === 'SIGKILL') await recordStop(node, 'killed', command);
+    // A node that is shutting down may exit before it gets the signal.
+    if (signal === 'SIGKILL' && signalled[i] !== undefined) await recordStop(node, 'killed', command);
   }
 }
 
 export function createTopActions({ dir }: Cluster): TopNodeActions {
+  // A stop and a kill can overlap, so both report the recorded cause.
+  const describeExit = async (name: string) => {
+    const [cause] = await Promise.all(selectNodes(await requireCluster(dir), [name]).map(readStopCause));
+    return `${name} ${cause ?? 'is down'}.`;
+  };
   // Each action rereads `cluster.json`, because nodes may have been added.
   return {
     async stop(name) {
       await stopNodes(selectNodes(await requireCluster(dir), [name]), { command: 'raft top' });
-      return `${name} was stopped.`;
+      return await describeExit(name);
     },
     async start(name) {
       await startStoppedNodes(dir, [name]);
@@ -108,7 +114,7 @@ export function createTopActions({ dir }: Cluster): TopNodeActions {
     },
     async kill(name) {
       await signalNodes(dir, [name], 'SIGKILL', 'raft top');
-      return `${name} was killed.`;
+      return await describeExit(name);
     },
     async transfer(name) {
       const leader = await transferLeadership(toTargetCluster(await requireCluster(dir)), name);

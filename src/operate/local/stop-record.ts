@@ -2,6 +2,7 @@
 
 import { appendFileSync } from 'node:fs';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import { parseStopReason } from '../../lib/text/legacy-messages.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { readLastError, readRecentLines } from './output.ts';
 
@@ -15,6 +16,9 @@ const RECORD_PATTERN = new RegExp(`^\\S+ info (raft [a-z ]+): \\S+ (${ENDINGS.st
 export async function recordStop(node: NodeOutput, outcome: keyof typeof ENDINGS, command: string): Promise<void> {
   // An error during the shutdown matters more than who asked for it.
   if ((await readLastError(node)) !== undefined) return;
+  const lines = await readRecentLines(node.outputPath).catch(() => []);
+  // A node that did not finish its shutdown was killed, and that is for the killing command to record.
+  if (outcome === 'stopped' && parseStopReason(lines) === undefined) return;
   const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
   try {
     logger.info(`${command}: ${node.name} ${ENDINGS[outcome]}`);

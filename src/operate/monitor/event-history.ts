@@ -36,7 +36,7 @@ export class ClusterEventHistory {
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
     // Find the same node in the previous overview, by its id or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
-    if (previousNode?.state === 'stopped' && previousNode.stopCause === undefined) this.#addStopCause(node);
+    if (previousNode?.state === 'stopped' && previousNode.stopCause !== node.stopCause) this.#addStopCause(node);
     if (previousNode === undefined || previousNode.state === node.state) return;
     const message = describeStateChange(previousNode, node);
     if (message === undefined) return;
@@ -57,7 +57,7 @@ export class ClusterEventHistory {
     this.#eventsByKey.set(getEventKey(event), event);
   }
 
-  /** A command records that it stopped a node only after the exit, so a poll may see the exit first. */
+  /** A command records that it stopped a node only after the exit, so a poll may first see no cause, or an old one. */
   #addStopCause(node: NodeOverview): void {
     const [key, event] =
       [...this.#eventsByKey].find(([, each]) => each.type === 'answers' && each.node === getNodeLabel(node)) ?? [];

@@ -4,11 +4,12 @@ import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
 import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { createTopActions, signalAndWait } from '../../../src/operate/local/node-actions.ts';
 import {
   findNodeProcess,
   type ProcessLookup,
@@ -16,6 +17,7 @@ import {
   waitForProcessState,
 } from '../../../src/operate/local/node-process.ts';
 import { stopNodes } from '../../../src/operate/local/stop-nodes.ts';
+import { readStopCause } from '../../../src/operate/local/stop-record.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { readLock } from '../../../src/raft/storage/lock.ts';
 
@@ -134,6 +136,28 @@ describe('stopping nodes', () => {
 
     expect(await stopNodes([node], { graceMs: 50, processLookup: source })).toEqual(['killed']);
     expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
+  });
+});
+
+describe('a stop and a kill of one node', () => {
+  it('do not both claim the exit', async () => {
+    const slow = await startChild("process.on('SIGTERM', () => console.log('stopping'))");
+    onTestFinished(() => void slow.kill('SIGKILL'));
+    await lockFor(requirePresent(slow.pid, 'pid'));
+    const actions = createTopActions(cluster);
+
+    const stop = actions.stop(node.name);
+    await once(requirePresent(slow.stdout, 'stdout'), 'data');
+
+    expect(await actions.kill(node.name)).toBe('node1 was killed with raft top.');
+    expect(await stop).toMatch(/^node1 (is down|was killed with raft top)\.$/);
+    expect(await readStopCause(node)).toBe('was killed with raft top');
+  });
+
+  it('record no kill if the node exited first', async () => {
+    await signalAndWait([node], 'SIGKILL', 'raft top');
+
+    expect(await readStopCause(node)).toBeUndefined();
   });
 });
 

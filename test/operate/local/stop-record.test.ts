@@ -30,6 +30,17 @@ it('leaves a clean shutdown recognizable for earlier releases', async () => {
   expect(parseStopReason(readFileSync(node.outputPath, 'utf8').trimEnd().split('\n'))).toBe('SIGTERM');
 });
 
+it('does not call a node stopped that was killed during its shutdown', async () => {
+  const node = createNode('12:00 info stopping: SIGTERM\n');
+
+  await recordStop(node, 'stopped', 'raft top');
+  expect(await readStopCause(node)).toBeUndefined();
+
+  await recordStop(node, 'killed', 'raft top');
+  await recordStop(node, 'stopped', 'raft top');
+  expect(await readStopCause(node)).toBe('was killed with raft top');
+});
+
 it('does not hide an error during the shutdown', async () => {
   const node = createNode('Error: The disk is full.\n');
 

@@ -72,6 +72,17 @@ it('names the command that killed a node, even if it is recorded after the exit'
   expect(told(seen.update(at(3, [], killed)))).toEqual(['0.5 node3 was killed with raft top']);
 });
 
+it('corrects a cause that was left from the previous run', () => {
+  const seen = new ClusterEventHistory();
+  const down = { state: 'stopped', lastContactMs: null, answeredAtMs: START_MS + 500 } as const;
+  seen.update(at(0, []));
+  seen.update(at(1, [], { ...down, stopCause: 'was stopped with raft top' }));
+
+  const events = seen.update(at(2, [], { ...down, stopCause: 'was killed with raft top' }));
+
+  expect(told(events)).toEqual(['0.5 node3 was killed with raft top']);
+});
+
 it('lists a configuration once, with the best text that it has had', () => {
   const seen = new ClusterEventHistory();
   const event = { atMs: START_MS, type: 'configuration', index: 7, message: 'became a voter' } as const;
