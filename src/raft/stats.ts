@@ -22,6 +22,8 @@ export interface ServiceStats {
   readonly writingForMs: number;
   readonly writes?: RecentWrites;
   readonly peers: readonly PeerStats[];
+  /** The last 300 contacts with peers, including former members, oldest first. */
+  readonly contacts?: readonly Contact[];
   /** Which members this node can reach. */
   readonly links?: readonly LinkStats[];
   /** The number of watches that clients have open on this node. */
@@ -122,6 +124,14 @@ export interface PeerStats {
   readonly restarts?: Restarts;
 }
 
+/** A period in which a node heard from one process of a peer without a gap. Times are in milliseconds since 1970. */
+export interface Contact {
+  readonly id: NodeId;
+  readonly name: string;
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
 /** A peer's restarts in the last five minutes. The times are null if there were none. */
 export interface Restarts {
   readonly count: number;
@@ -188,18 +198,19 @@ export interface ProcessStats extends ProcessUsage {
   readonly cpu: number;
 }
 
+export interface MemberIds {
+  readonly voters: readonly NodeId[];
+  /** The voters of C_old during joint consensus; otherwise null. */
+  readonly oldVoters: readonly NodeId[] | null;
+  readonly learners: readonly NodeId[];
+}
+
 /** An event on this node. `atMs` is in milliseconds since 1970. */
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
   | Exclude<CoreEvent, { readonly type: 'configuration' }>
-  | {
-      readonly type: 'configuration';
-      readonly index: LogIndex;
-      readonly voters: readonly NodeId[];
-      /** The voters of C_old during joint consensus; otherwise null. */
-      readonly oldVoters: readonly NodeId[] | null;
-      readonly learners: readonly NodeId[];
-    }
+  /** `before` is the configuration that this node used until then. Releases up to 0.2.0 omit it. */
+  | ({ readonly type: 'configuration'; readonly index: LogIndex; readonly before?: MemberIds } & MemberIds)
   /** A slow disk write, or a pause of the process, that lasted `tookMs`. */
   | { readonly type: 'slow'; readonly what: 'disk' | 'process'; readonly tookMs: number }
 );

@@ -90,6 +90,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
     const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });
+    recorder.recordInitialConfiguration(core.configuration);
     this.core = core;
     this.clusterLevel = clusterLevel;
     const host = this.#createMachineHost(deps, applier);

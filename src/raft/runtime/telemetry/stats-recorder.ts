@@ -2,10 +2,12 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import type { CoreEvent, Persist } from '../../core/effects.ts';
 import type { CoreState, PeerProgress } from '../../core/state.ts';
 import type { LogIndex, NodeId } from '../../model/brands.ts';
-import type { Member } from '../../model/configuration.ts';
+import type { Configuration, Member } from '../../model/configuration.ts';
 import type { Clock, Hello } from '../../ports.ts';
 import type {
+  Contact,
   DiskStats,
+  MemberIds,
   PeerStats,
   ProcessStats,
   ProcessUsage,
@@ -42,6 +44,9 @@ interface PeerContact {
 }
 
 const EVENTS_MAX = 300;
+const CONTACTS_MAX = 300;
+/** Members greet each other every second, so a silence of this length ends a contact. */
+const CONTACT_GAP_MS = 3_000;
 
 /** A disk write or a process pause that takes this long is recorded as an event. */
 const SLOW_EVENT_MS = 500;
@@ -65,6 +70,7 @@ export class StatsRecorder {
   readonly #writeTotals = { count: 0, entries: 0, bytes: 0 };
   readonly #contacts = new Map<NodeId, PeerContact>();
   readonly #peerRestarts = new Map<NodeId, PeerRestarts>();
+  readonly #contactHistory: { readonly run: string; contact: Contact }[] = [];
   /** By request id. */
   readonly #requestSendTimes = new Map<number, number>();
   readonly #totalsBySecond: CounterSample[] = [];
@@ -159,12 +165,22 @@ export class StatsRecorder {
     contact.roundTrips.record(nowMs - sentAtMs);
   }
 
-  /** Counts a peer's restarts from the header of its messages (`Hello`). */
+  /** Records a peer's restarts and contacts from the header of its messages (`Hello`). */
   recordHello(hello: Hello): void {
     const restarts = this.#peerRestarts.get(hello.id);
     const nowMs = this.#clock.nowMs();
     if (restarts === undefined) this.#peerRestarts.set(hello.id, new PeerRestarts(hello, nowMs));
     else restarts.onHello(hello, nowMs);
+    const { id, name = '', run } = hello;
+    const toMs = this.#clock.wallMs();
+    const last = this.#contactHistory.findLast(({ contact }) => contact.id === id);
+    if (last?.run === run && toMs - last.contact.toMs < CONTACT_GAP_MS) last.contact = { ...last.contact, toMs };
+    else this.#contactHistory.push({ run, contact: { id, name, fromMs: toMs, toMs } });
+    if (this.#contactHistory.length > CONTACTS_MAX) this.#contactHistory.shift();
+  }
+
+  recordInitialConfiguration(configuration: Configuration): void {
+    this.#events.members = toMemberIds(configuration);
   }
 
   recordCoreEvent(event: CoreEvent): void {
@@ -208,6 +224,7 @@ export class StatsRecorder {
       writingForMs: this.#getCurrentWriteDurationMs(),
       writes: this.#countRecentWrites(),
       peers: this.#buildPeerStats(core),
+      contacts: this.#contactHistory.map(({ contact }) => contact),
       history: {
         commandsPerSecond: this.#totalsBySecond
           .slice(1)
@@ -290,6 +307,8 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
 }
 
 class EventHistory {
+  /** The configuration that the next change replaces. */
+  members: MemberIds = { voters: [], oldVoters: null, learners: [] };
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
   readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
@@ -308,14 +327,9 @@ class EventHistory {
       this.#add(event);
       return;
     }
-    const { voters, oldVoters, learners } = event.configuration;
-    this.#add({
-      type: 'configuration',
-      index: event.index,
-      voters: voters.map(getMemberId),
-      oldVoters: oldVoters?.map(getMemberId) ?? null,
-      learners: learners.map(getMemberId),
-    });
+    const before = this.members;
+    this.members = toMemberIds(event.configuration);
+    this.#add({ type: 'configuration', index: event.index, ...this.members, before });
   }
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
@@ -331,6 +345,7 @@ class EventHistory {
   }
 }
 
-function getMemberId({ id }: Member): Member['id'] {
-  return id;
+function toMemberIds({ voters, oldVoters, learners }: Configuration): MemberIds {
+  const listIds = (members: readonly Member[]) => members.map(({ id }) => id);
+  return { voters: listIds(voters), oldVoters: oldVoters && listIds(oldVoters), learners: listIds(learners) };
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../../../src/raft/model/brands.ts';
+import type { Hello } from '../../../../src/raft/ports.ts';
 import { StatsRecorder } from '../../../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../../../support/restored-core.ts';
@@ -46,4 +47,32 @@ it('the three syncs of a vote count as one write of the disk', async () => {
   const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
   const { latencies } = recorder.report(restoredCore({ size: 1, entries: 0 }), logIndex(0), disk);
   expect(latencies.disk.recent).toMatchObject({ count: 1, maxMs: 400 });
+});
+
+it('a node remembers when it heard from which peer, and the configuration before a change', async () => {
+  const clock = new SimClock();
+  const startMs = clock.wallMs();
+  const core = restoredCore({ size: 3, entries: 0 });
+  const recorder = new StatsRecorder(clock, () => null);
+  const hearAt = async (second: number, run: string) => {
+    clock.after(1000 * second - clock.nowMs(), () => {});
+    await clock.run(1000 * second);
+    recorder.recordHello({ id: nodeId('3'), name: 'node3', run, incarnation: 'a', startCount: 1 } as Hello);
+  };
+  recorder.recordInitialConfiguration(core.configuration);
+  for (const second of [1, 2, 9, 10]) await hearAt(second, 'first');
+  await hearAt(11, 'second');
+  const members = core.configuration.voters.slice(0, 2);
+  const configuration = { voters: members, oldVoters: null, learners: [] };
+  recorder.recordCoreEvent({ type: 'configuration', index: logIndex(4), configuration, members });
+
+  const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+  const { contacts, events } = recorder.report(core, logIndex(0), disk);
+
+  expect(contacts?.map(({ name, fromMs, toMs }) => [name, fromMs - startMs, toMs - startMs])).toEqual([
+    ['node3', 1_000, 2_000],
+    ['node3', 9_000, 10_000],
+    ['node3', 11_000, 11_000],
+  ]);
+  expect(events.at(-1)).toMatchObject({ voters: ['1', '2'], before: { voters: ['1', '2', '3'] } });
 });
