@@ -1,6 +1,6 @@
 import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import type { ServiceEvent } from '../../raft/stats.ts';
+import type { MemberIds, ServiceEvent } from '../../raft/stats.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
@@ -31,7 +31,7 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       return [{ ...base, ...leaderlessField, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
-  const changes = listConfigurations(nodes).map((each, i, all) => toMembershipEvent(each, all[i - 1] ?? each, getName));
+  const changes = listConfigurations(nodes).map((each, i, all) => toMembershipEvent(each, all[i - 1], getName));
   const listedKeys = new Set<string>();
   return [...changes, ...events, ...nodes.flatMap(listHealingEvents)]
     .sort((a, b) => a.atMs - b.atMs)
@@ -69,8 +69,10 @@ function listConfigurations(nodes: readonly ObservedNode[]): readonly Members[] 
 }
 
 /** Names the members that changed. If that is unknown, lists all members. */
-function toMembershipEvent(event: Members, previous: Members, getName: (id: string) => string): ClusterEvent {
-  const { atMs, type, index, voters, learners } = event;
+function toMembershipEvent(event: Members, last: Members | undefined, getName: (id: string) => string): ClusterEvent {
+  const { atMs, type, index, voters, learners, before } = event;
+  // A node that joins starts without a configuration, so it does not know what changed.
+  const previous = last ?? (before?.voters.length ? before : event);
   const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
   const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
   if (first === undefined) {
@@ -82,13 +84,14 @@ function toMembershipEvent(event: Members, previous: Members, getName: (id: stri
   return { atMs, node: getName(first), type, message: describeChange(first, previous, event) + rest, index };
 }
 
-function describeChange(id: NodeId, previous: Members, event: Members): string | undefined {
+function describeChange(id: NodeId, previous: MemberIds, event: MemberIds): string | undefined {
   // During joint consensus (§6), a member keeps its old role.
   const [wasVoter, isVoter] = [previous, event].map(({ oldVoters, voters }) => (oldVoters ?? voters).includes(id));
   if (isVoter !== event.voters.includes(id)) return isVoter ? 'is leaving the voters' : 'is becoming a voter';
   if (isVoter) return wasVoter ? undefined : 'became a voter';
   if (!event.learners.includes(id)) return 'was removed';
-  return wasVoter || !previous.learners.includes(id) ? 'became a learner' : undefined;
+  if (wasVoter) return 'became a learner';
+  return previous.learners.includes(id) ? undefined : 'was added as a learner';
 }
 
 function listHealingEvents({ name: node, report }: ObservedNode): readonly ClusterEvent[] {

@@ -5,9 +5,10 @@ import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
 import type { ServiceEvent } from '../../../src/raft/stats.ts';
 import { threeNodes } from './reports.ts';
 
+const toIds = (digits: string) => [...digits].map((id) => nodeId(id));
+
 /** Each digit of `voters`, `learners` and `oldVoters` is a node id. */
 function configuration(index: number, voters: string, learners = '', oldVoters?: string): ServiceEvent {
-  const toIds = (digits: string) => [...digits].map((id) => nodeId(id));
   const members = { voters: toIds(voters), learners: toIds(learners), oldVoters: oldVoters ? toIds(oldVoters) : null };
   return { type: 'configuration', atMs: index, index: logIndex(index), ...members };
 }
@@ -35,12 +36,24 @@ it('names the member that changed, even if the members are the same as earlier',
     ),
   ).toEqual([
     '|members are now node1, node2, node3',
-    'node4|became a learner',
+    'node4|was added as a learner',
     'node4|is becoming a voter',
     'node4|became a voter',
     'node4|is leaving the voters',
     'node4|was removed',
   ]);
+});
+
+it('names the member of the first change since the nodes started', () => {
+  const first = (event: ServiceEvent, voters: string, learners = '') => {
+    const before = { voters: toIds(voters), oldVoters: null, learners: toIds(learners) };
+    return listEvents({ ...event, ...{ before } });
+  };
+
+  expect(first(configuration(2, '123', '4'), '123')).toEqual(['node4|was added as a learner']);
+  expect(first(configuration(2, '123'), '123', '4')).toEqual(['node4|was removed']);
+  // A node that joins has no configuration before its first.
+  expect(first(configuration(2, '123'), '')).toEqual(['|members are now node1, node2, node3']);
 });
 
 it('names every member of a change of several', () => {
