@@ -62,7 +62,7 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Observation): NodeOverview {
+function buildNodeOverview(node: ObservedNode, { leader, membershipSource, nodes }: Observation): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = membershipSource?.members.find((each) => each.id === id);
   const hasNoConfiguration = report?.status.members.length === 0;
@@ -72,6 +72,10 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   const knownLastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
   const stopCause = probeFailure?.stopCause;
   const { disk, loopDelay } = report?.stats.latencies ?? {};
+  const startedAtMs = report === null ? Number.POSITIVE_INFINITY : report.stats.atMs - report.stats.uptimeMs;
+  const pastContacts = (nodes.find((each) => each.id === membershipSource?.id)?.report?.stats.contacts ?? [])
+    .filter((contact) => contact.id === id && contact.toMs < startedAtMs)
+    .map(({ fromMs, toMs }) => ({ fromMs, toMs }));
   return {
     id,
     name,
@@ -81,6 +85,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     reason: probeFailure?.reason ?? null,
     ...(stopCause === undefined ? {} : { stopCause, reason: `it ${stopCause}` }),
     answeredAtMs,
+    ...(pastContacts.length === 0 ? {} : { pastContacts }),
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
     // `part` is the membership status. A non-member was removed, unless it has never had a configuration.

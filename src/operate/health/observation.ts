@@ -151,7 +151,7 @@ export function buildObservation(
   context: ObservationContext,
   atMs: number,
 ): Observation {
-  const { knownNodes, isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
+  const { isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
   const clusterId = context.clusterId ?? inferClusterId(results);
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
@@ -163,6 +163,7 @@ export function buildObservation(
     peerProbes.flatMap(({ to, response }) => (response.type === 'report' ? [[to, response.report] as const] : [])),
   );
   const members = listStatuses([...directResults, ...peerProbes]).flatMap((status) => status.members);
+  const knownNodes = [...context.knownNodes, ...listNamedPeers([...directResults, ...peerProbes])];
   const nodes = new Map<string, ObservedNode>();
   const duplicateProcesses: DuplicateProcess[] = [];
   for (const { url, response, answeredAtMs, clock, isLate = false } of sortConfiguredAddressFirst(directResults)) {
@@ -218,6 +219,12 @@ export function buildObservation(
 
 export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): readonly NodeStatus[] {
   return probes.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
+}
+
+/** Lists the peers that the nodes have heard from, latest first. A configuration contains no names. */
+function listNamedPeers(probes: readonly Pick<ProbeResult, 'response'>[]): readonly KnownNode[] {
+  const all = probes.flatMap(({ response }) => (response.type === 'report' && response.report.stats.contacts) || []);
+  return all.sort((a, b) => b.toMs - a.toMs).map(({ id, name }) => ({ id, name: name || null, url: '' }));
 }
 
 /** If two processes have the same id, the one at the configured address comes first, and counts as the node. */

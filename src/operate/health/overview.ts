@@ -67,6 +67,8 @@ export interface NodeOverview {
   readonly stopCause?: string;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
+  /** When the leader heard from processes of this node that can no longer report their own events. Absent if never. */
+  readonly pastContacts?: readonly { readonly fromMs: number; readonly toMs: number }[];
   readonly version: string | null;
   /**
    * The state of the node's process:

@@ -249,12 +249,13 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   if (phase !== 'follower')
     yield { fromMs: findNodeStateSinceMs(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
   // A node's own events are available only while it responds.
-  if (!isResponsivePhase(phase)) return;
-  const nodeEvents = events.filter((event) => event.node === name);
+  const nodeEvents = isResponsivePhase(phase) ? events.filter((event) => event.node === name) : [];
   const startedAtMs = nodeEvents.find(({ type }) => type === 'started')?.atMs ?? 0;
+  const currentRun = isResponsivePhase(phase) ? [{ fromMs: startedAtMs, toMs: atMs }] : [];
   const leaderElectedAtMs = leaderForMs === null ? atMs : atMs - leaderForMs;
   for (const { fromMs, toMs } of [...leaderPeriods, { fromMs: leaderElectedAtMs, toMs: atMs }])
-    yield { fromMs: Math.max(fromMs, startedAtMs), toMs, phase: 'follower', term: null };
+    for (const run of [...(node.pastContacts ?? []), ...currentRun])
+      yield { fromMs: Math.max(fromMs, run.fromMs), toMs: Math.min(toMs, run.toMs), phase: 'follower', term: null };
   for (const event of nodeEvents) {
     // Recordings from earlier releases lack `leaderlessMs`, so assume no leader until the next election.
     const nextElectionAtMs = leaderPeriods.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
