@@ -24,8 +24,9 @@ export class Top extends BaseCommand {
   static override description =
     prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes are
 behind or slow. It also works with etcd. In a terminal it uses the full screen: press ? for help and q to quit.
-Otherwise it prints the status once, or with --json one object per interval until Ctrl-C. --record and --html save the
-session, with or without a terminal. A recording contains node names and addresses, but no keys or values.`;
+Otherwise it prints the status once. With --json, it instead prints one object per interval until Ctrl-C, even in a
+terminal. --record and --html save the session, with or without a terminal. A recording contains node names and
+addresses, but no keys or values.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

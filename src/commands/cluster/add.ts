@@ -16,8 +16,8 @@ export class ClusterAdd extends MembershipCommand {
   static override summary = 'Add nodes to a running local cluster.';
 
   static override description =
-    prose`Creates nodes, starts them in the background, and returns once they are members. If raft cluster up is running in
-another terminal, it shows their output and stops them with the others.`;
+    prose`Creates nodes, starts them in the background, and returns once they are members. If raft cluster up is running
+in another terminal, it shows their output and stops them with the others.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -26,7 +26,7 @@ another terminal, it shows their output and stops them with the others.`;
   ];
 
   static override args = {
-    name: optionalArgument('Name of the node. Default: nodeN, with N one above the highest in use.'),
+    name: optionalArgument('Name of the node. Default: the next name in sequence, such as node6 after node5.'),
   };
 
   static override flags = {

@@ -26,9 +26,9 @@ Nomad's entries are also counted by message type and job. A key prefix ends at t
 are grouped by resource. etcd clients are identified by user, by Kubernetes component or node, or by the member that
 received the request ("via"). Safe to run on a live node.
 
-For an etcd or Vault data directory, also shows what takes up space in the database and how to free it. For the database
-file alone, or an etcd backup, shows only that report. For a Consul, Nomad or Vault backup, counts rows by type or key
-prefix.`;
+For an etcd or Vault data directory, also shows what takes up space in the database and how to free it, unless you
+filter the entries. For the database file alone, or an etcd backup, shows only that report. For a Consul, Nomad or Vault
+backup, counts rows by type or key prefix.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
