@@ -29,14 +29,19 @@ export async function transferLeadership(
   const clusterStatus =
     (view.unresponsiveLeaderId === undefined ? undefined : view.membersSource) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
-  if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
+  if (targetId !== null) assertCanLead(view, clusterStatus, targetId, targetCluster);
   using client = createClient({ ...toClientOptions(view), timeoutMs });
   await client.transferLeadership(targetId);
   return await client.leader();
 }
 
 /** Throws if the node is not a voter, or if it responds to neither the leader (`isHeard`) nor this client. */
-function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string): void {
+function assertCanLead(
+  view: ClusterView,
+  clusterStatus: NodeStatus,
+  id: string,
+  { localCluster }: TargetCluster,
+): void {
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
@@ -46,6 +51,10 @@ function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string)
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;
   throw new RaftError('unreachable', `${name} cannot become the leader: it does not answer. Nothing was changed.`, {
-    suggestions: [`Start it: raft cluster start ${quoteShellArg(name)}`],
+    suggestions: [
+      localCluster === undefined
+        ? 'raft status   # shows the cause'
+        : `Start it: raft cluster start ${quoteShellArg(name)}`,
+    ],
   });
 }
