@@ -90,7 +90,7 @@ function readTiming(timing: Timing | undefined): Timing {
   const [heartbeatMs, minMs, maxMs] = [read('heartbeatMs'), read('electionTimeoutMsMin'), read('electionTimeoutMsMax')];
   if (heartbeatMs < minMs && minMs <= maxMs)
     return { heartbeatMs, electionTimeoutMsMin: minMs, electionTimeoutMsMax: maxMs };
-  throw createUsageError('The timing needs heartbeatMs < electionTimeoutMsMin <= electionTimeoutMsMax.');
+  throw createUsageError('The timing option must satisfy heartbeatMs < electionTimeoutMsMin <= electionTimeoutMsMax.');
 }
 
 async function throwIfDataOfDefinedMachine(directory: string): Promise<void> {

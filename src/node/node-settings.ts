@@ -90,7 +90,7 @@ export function resolveAutoJoinSettings(
 ): NodeSettings {
   const { peers = [] } = flags;
   if (peers.length > INITIAL_MEMBERS_MAX)
-    throw createUsageError(`With --auto-join, --peers lists at most ${INITIAL_MEMBERS_MAX} initial members.`, [
+    throw createUsageError(`With --auto-join, --peers can list at most ${INITIAL_MEMBERS_MAX} initial members.`, [
       'List three. The others join automatically.',
     ]);
   const self = peers.find(({ id }) => id === (flags.id ?? savedSettings?.id));

@@ -30,6 +30,8 @@ export function loadNodeTls(
   };
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
   if (acceptsPlain)
-    logger.warn('Anyone can read and change all data without TLS, until you restart without --accept-plain.');
+    logger.warn(
+      'With --accept-plain, anyone can connect without TLS and read or change all data. Restart without the flag to require TLS.',
+    );
   return { credentials, acceptsPlain };
 }

@@ -163,7 +163,9 @@ function toMachineType(machine: unknown): MachineType {
   if (typeof machine !== 'function' && typeof Object(machine).apply !== 'function') return toDefinedType(machine);
   const first: StateMachine = typeof machine === 'function' && machine.length === 0 ? machine() : machine;
   if (typeof first === 'function' || typeof first?.apply !== 'function' || typeof first.query !== 'function')
-    throw createUsageError('A plain machine is an object with apply() and query(), or a function that returns one.');
+    throw createUsageError(
+      'A plain machine must be an object with apply() and query(), or a function that returns one.',
+    );
   const createNext = typeof machine === 'function' ? () => machine() : createResetter(first);
   let isFirst = true;
   const create = () => {

@@ -72,7 +72,7 @@ for (const [name, create] of [
     const through = 1_024 * Math.ceil(faulty.index / 1_024);
     expect(difference).toMatchObject({
       nodes: [servers[1]?.status().name],
-      message: expect.stringContaining(`between entries ${through - 1_023} and ${through} had a different effect`),
+      message: expect.stringContaining(`between entries ${through - 1_023} and ${through} gave different results`),
     });
   });
 

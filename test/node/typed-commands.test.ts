@@ -28,7 +28,7 @@ it('a command that the store would misread does not enter the log, whoever sends
   const before = server.lastLogPosition();
   const refusal = {
     code: 'bad-request',
-    message: 'The command was not applied: the store takes quotes as a part of the key.',
+    message: 'The command was not applied: the quotes would become part of the key.',
     suggestions: ['Use JSON: {"op":"put","key":"my key","value":"v"}'],
   };
 

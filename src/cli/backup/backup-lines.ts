@@ -40,7 +40,7 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'deleted':
       return `Deleted the history before index ${event.index} (${formatZonedTime(event.timeMs)}): ${pluralize(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
     case 'kept':
-      return `Keeping the history before index ${event.index} until it is old enough by both clocks: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
+      return `Keeping the history before index ${event.index} until both clocks show that it has expired. Its age is ${formatDuration(event.fileAgeMs)} by the file's timestamp, but ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
       return `The latest state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
     case 'snapshot-failed':

@@ -82,7 +82,7 @@ function rejectFutureTime(timeMs: number): void {
   // Allow one extra second: `--at 14:05:07` is parsed as 14:05:07.999, so the current second may end in the future.
   if (timeMs < Date.now() + 1_000) return;
   throw createUsageError(`${formatZonedTime(timeMs)} is in the future.`, [
-    'Name the day, as in --at "yesterday 23:59", or omit --at for the latest state.',
+    'Include the day, as in --at "yesterday 23:59", or omit --at for the latest state.',
   ]);
 }
 

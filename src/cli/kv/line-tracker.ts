@@ -71,8 +71,8 @@ export class LineTracker {
     if (this.#pendingLineNumbers.length > 0) {
       const linesLabel = formatLineRange(this.#pendingLineNumbers);
       return [
-        `Interrupted before the response. ${linesLabel} may have been applied, and no later line.`,
-        ...this.#suggestResume(`To send the rest, and ${linesLabel.toLowerCase()} again`),
+        `Interrupted before the response. ${linesLabel} may have been applied. Later lines were not.`,
+        ...this.#suggestResume(`To resend ${linesLabel.toLowerCase()} and continue`),
       ].join('\n');
     }
     if (this.#lastAnsweredLine === 0 || process.stdin.isTTY) return undefined;
@@ -86,8 +86,8 @@ export class LineTracker {
     if (line === undefined) return addSuggestions(error, this.#suggestResume('To send the rest'));
     const isOutcomeUnknown = error.code === 'outcome-unknown' || error.code === 'session-expired';
     const linesLabel = isOutcomeUnknown ? formatLineRange(this.#pendingLineNumbers) : `Line ${line}`;
-    const resendClause = isOutcomeUnknown ? `, and ${linesLabel.toLowerCase()} again` : '';
-    const suggestions = this.#suggestResume(`To send the rest${resendClause}`);
+    const intro = isOutcomeUnknown ? `To resend ${linesLabel.toLowerCase()} and continue` : 'To send the rest';
+    const suggestions = this.#suggestResume(intro);
     return addSuggestions(error, suggestions, `${linesLabel}: ${error.message}`);
   }
 

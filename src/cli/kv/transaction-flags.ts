@@ -72,7 +72,7 @@ const TRANSACTION_START_PATTERN = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\("
 /** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
 export function throwIfStdinHasTransaction(): void {
   if (!TRANSACTION_START_PATTERN.test(peekAtInput())) return;
-  throw createUsageError('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
+  throw createUsageError('To use the transaction on standard input, add "-". Nothing was changed.', [
     'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
   ]);
 }

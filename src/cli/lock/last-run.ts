@@ -19,7 +19,8 @@ export async function claimRun(store: Store, lock: Lock, intervalMs: number): Pr
   const key = formatLastRunKey(lock.name);
   const record = await store.get(key);
   const lastRunMs = record === undefined ? Number.NEGATIVE_INFINITY : Date.parse(record);
-  if (Number.isNaN(lastRunMs)) throw createUsageError(`The key ${JSON.stringify(key)} is not a time. Delete it.`);
+  if (Number.isNaN(lastRunMs))
+    throw createUsageError(`The value of ${JSON.stringify(key)} is not a time. Delete the key.`);
   const isDue = lock.sinceMs - lastRunMs >= intervalMs;
   // A time in the future is replaced too, or one wrong clock could postpone the job for years.
   if (isDue || lastRunMs > lock.sinceMs) {

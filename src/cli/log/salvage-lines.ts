@@ -59,7 +59,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
     (name) => `${groupDigits(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
   );
   const sentences = [
-    certainCount === 0 ? 'No key is certain.' : `${countNoun(certainCount, 'key is', 'keys are')} certain.`,
+    `${certainCount === 0 ? 'No key is' : countNoun(certainCount, 'key is', 'keys are')} known to be correct.`,
     exposedCount > 0 &&
       `${countNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
     doubts.length > 0 && `${doubts.join(', ')}.`,
@@ -139,6 +139,6 @@ function listWarnings(report: SalvageReport): readonly string[] {
     usersWithoutPassword.length > 0 &&
       `The passwords of these users are lost: ${escapeControlCharacters(usersWithoutPassword.join(', '))}.`,
     replacedLeaseCount > 0 &&
-      `The TTL of ${countNoun(replacedLeaseCount, 'lease')} is lost, and is now ${REPLACED_LEASE_TTL_SECONDS} s.`,
+      `The TTL of ${countNoun(replacedLeaseCount, 'lease')} was lost and has been reset to ${REPLACED_LEASE_TTL_SECONDS} s.`,
   ].filter((line) => line !== false);
 }

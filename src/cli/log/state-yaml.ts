@@ -26,5 +26,5 @@ export function formatItemAsYaml(item: KeyStateItem, masker: SecretMasker, shows
   const text = `---\n${formatYamlDocument(result.object)}`;
   if (result.unknownFields.length === 0) return { text };
   const fields = escapeControlCharacters(result.unknownFields.join(', '));
-  return { text, warning: `The YAML of ${key} lacks fields that raft does not know: ${fields}.` };
+  return { text, warning: `The YAML of ${key} omits fields that raft does not recognize: ${fields}.` };
 }

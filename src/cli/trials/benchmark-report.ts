@@ -20,7 +20,7 @@ export function renderBenchmarkResult(
   const formatRate = (count: number, unit: string): string => `${Math.round(count / seconds)} ${unit}/s`;
   const rates = [writes > 0 ? formatRate(writes, 'writes') : '', reads > 0 ? formatRate(reads, 'reads') : ''];
   const errorLines = Object.entries(errors).map(
-    ([status, count]) => `not counted: ${count} with ${formatHttpStatus(status)}`,
+    ([status, count]) => `not counted: ${pluralize(count, 'request')} that failed with ${formatHttpStatus(status)}`,
   );
   return [
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
@@ -54,7 +54,7 @@ function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
 
 function describeSingleConnectionLimit({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
   const breakdown = `${formatMs(roundTripMs)} for the round trip to the leader, and ${formatMs(majorityMs)} until a majority has the write on disk`;
-  return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${breakdown}).`;
+  return `Maximum for one connection: ${Math.round(writesPerSecond)} writes/s (${breakdown}).`;
 }
 
 function formatMs(value: number): string {

@@ -20,8 +20,8 @@ const SHOWN_LOST_WRITES_MAX = 5;
 const LONG_WRITE_GAP_MS = 10_000;
 
 const MACHINE_CHECK_LINES = [
-  'Checked by a replay of the log: each acknowledged command is applied once, at its index, in the order of the calls,',
-  'and with the response that its client got. Every node reaches the state of the replay, and none reports a difference.',
+  'Checked by replaying the log: each acknowledged command was applied once, at its index, in call order, and returned',
+  "the response that its client received. Every node's state matches the replay, and no node reported a mismatch.",
 ];
 
 export function renderChaosSummary(report: ChaosReport): string {
@@ -44,7 +44,7 @@ export function renderChaosSummary(report: ChaosReport): string {
       : [
           ...renderCommandCounts([commands]),
           ...(violation === null ? MACHINE_CHECK_LINES : []),
-          'Queries were not sent. The commands of this test stay in the state.',
+          'Queries were not tested. The changes made by this test remain in the cluster.',
         ]),
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this event: ${longestGap.after}.`,
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
@@ -56,7 +56,7 @@ export function renderChaosSummary(report: ChaosReport): string {
 }
 
 function describeLongGap(gapMs: number): string {
-  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check for a busy machine: raft status`;
+  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
 }
 
 function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {

@@ -69,7 +69,7 @@ function validateExports(module: UserMachineModule): void {
 function validateSnapshotMethods(machine: StateMachine): void {
   if (machine.snapshot === undefined && machine.restore === undefined) return;
   if (machine.snapshot === undefined || machine.restore === undefined)
-    throw new Error('a machine needs both snapshot() and restore(), or neither is used.');
+    throw new Error('a machine needs both snapshot() and restore(). One alone is never used.');
   const snapshot = callWithErrorPrefix('snapshot() fails', machine.snapshot.bind(machine));
   const chunks = snapshot instanceof Uint8Array ? [snapshot] : Array.from(snapshot);
   if (snapshot instanceof Promise || !chunks.every((chunk) => chunk instanceof Uint8Array))

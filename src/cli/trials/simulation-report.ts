@@ -60,7 +60,7 @@ export function formatSimulationSummary(
 /** Describes what a run without violations has verified about a user's state machine. */
 export function formatMachineSummary({ file, canCompareState }: LoadedMachineModule): string {
   return canCompareState
-    ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
+    ? `The nodes that ran ${file} agreed on all responses and states (compared using hash() or snapshots of up to 1 MiB).`
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
 }
 

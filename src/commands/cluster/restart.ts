@@ -64,7 +64,7 @@ leader restarts last. The nodes come back on this version of raft, so this is al
       interruptController.abort();
       this.note(`Interrupted. Finishing the current step, for at most ${INTERRUPT_GRACE_MS / 1_000} s.`);
       setTimeout(() => {
-        this.note('A node may be stopped: raft cluster start');
+        this.note('A node may still be down. To start it: raft cluster start');
         this.note('It may still be reserved: raft node may-stop NODE --release');
         process.exit(this.#interruptedExitCode);
       }, INTERRUPT_GRACE_MS).unref();

@@ -57,7 +57,11 @@ expires, even if it had a TTL before.`;
     const signalReceived = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>
-      this.note(state === 'lost' ? `The key will be written again. ${reason?.message}` : 'The key was written again.');
+      this.note(
+        state === 'lost'
+          ? `The key may be gone and will be written again. ${reason?.message}`
+          : 'The key was written again.',
+      );
     const registration = await client.register(key, value, { ttlMs, onChange });
     this.#printWritten(key, registration.index);
     if (process.stderr.isTTY) this.note('Press Ctrl-C to delete it.');

@@ -53,7 +53,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
     if (conditions.length + changes.length === 0)
       throw createUsageError('Give --put, --delete or a condition.', [HELP_SUGGESTION]);
     if (file === undefined && isInputPiped())
-      this.note('Standard input is not read. To read a transaction from it, add "-".');
+      this.note('Standard input was ignored. To read a transaction from it, add "-".');
     const transaction = {
       conditions,
       changes,

@@ -91,7 +91,7 @@ does for clients with a TLS certificate. To identify Kubernetes users, pass --au
     if (unnamedCount > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
     else if (unnamedCount > 0 && !this.jsonEnabled())
-      this.note('Kubernetes records users only in its audit log. To name them, add --audit-log FILE.');
+      this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
     this.warnIfSecretsShown(flags, masker);
     if (hasFoundChange) return;
     // No replayed entry changed the key, but a value or a held lock may date from before the replay began.

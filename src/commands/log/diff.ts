@@ -145,7 +145,7 @@ The exit code is 3 if there are differences.`;
         ? [`If most members are lost, ${action}:`]
         : [
             `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
-            `Only if most members are lost, and you accept losing these entries, ${action}:`,
+            `As a last resort, if most members are lost and you accept losing these entries, ${action}:`,
           ];
     return [
       '',

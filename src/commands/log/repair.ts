@@ -136,7 +136,7 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
       // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       abstainThrough === undefined
         ? 'The log is repaired.'
-        : 'The log is repaired. The node needs another node as leader to catch up.',
+        : 'The log is repaired. The node can catch up only when another node is the leader.',
     );
   }
 }

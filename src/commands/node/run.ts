@@ -296,7 +296,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
         resolve(signal);
       });
       // The pipe closes when the supervisor exits, even if it is killed.
-      if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor has ended'));
+      if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor exited'));
     });
   }
 }

@@ -52,7 +52,7 @@ All old data is kept in subdirectories. Nodes of the old cluster are rejected if
     if (plan.isMajority && !flags.force)
       throw new RaftError(
         'answered-no',
-        'The surviving nodes are a majority, so no recovery is needed. Start them, and nothing is lost.',
+        'The surviving nodes are a majority, so no recovery is needed. Start them. No data will be lost.',
         { suggestions: localCluster === undefined ? [] : ['raft cluster start'] },
       );
     const [bestSurvivor] = plan.survivors;
@@ -160,7 +160,7 @@ function suggestNextSteps(
     : suggestStartCommand({ id, url, dataDir });
   return [
     `Start it as before: ${startCommand}${machineArgument}`,
-    `Then, on the machine of each other node: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
+    `Then, on each remaining node's host: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
     `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
   ];
 }

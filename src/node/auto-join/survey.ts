@@ -46,7 +46,7 @@ async function fetchAnswer(agents: HttpAgents, url: string): Promise<Answer> {
   const { [HEADERS.clusterId]: clusterId, [HEADERS.bootstrapOffer]: offer } = result.headers;
   if (typeof clusterId === 'string') return { type: 'data', url, id, clusterId };
   if (typeof offer === 'string') return { type: 'empty', url, id, offer };
-  return { type: 'unknown', url, problem: 'is starting, or remembers an earlier cluster' };
+  return { type: 'unknown', url, problem: 'is starting, or still has state from an earlier cluster' };
 }
 
 /** Returns the status of a leader that a majority follows. Throws if the nodes belong to different clusters. */

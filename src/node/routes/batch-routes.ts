@@ -64,7 +64,10 @@ function createBatchRoute(path: string, role: Role, prepare: (request: FastPathR
       const calls = BATCH_CALLS.decode(request.body);
       if (calls === undefined) throw new RaftError('bad-request', 'The last call of the batch is incomplete.');
       if (calls.length > CALL_BATCH_CALLS_MAX)
-        throw new RaftError('bad-request', `A batch has at most ${CALL_BATCH_CALLS_MAX} calls, not ${calls.length}.`);
+        throw new RaftError(
+          'bad-request',
+          `A batch can have at most ${CALL_BATCH_CALLS_MAX} calls, but this one has ${calls.length}.`,
+        );
       const body = BATCH_OUTCOMES.encode(await Promise.all(calls.map(runCall)));
       return { status: 200, contentType: 'application/octet-stream', body };
     },

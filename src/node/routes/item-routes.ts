@@ -151,7 +151,7 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
   if (condition.type === 'index') return { op: 'replace', key, index: condition.index, value };
   if (condition.type !== 'absent') return value === null ? { op: 'delete', key } : { op: 'put', key, value };
   if (value !== null) return { op: 'cas', key, expect: null, value };
-  throw new RaftError('bad-request', 'If-None-Match: * creates a key, so it cannot delete one.');
+  throw new RaftError('bad-request', 'If-None-Match: * is for creating a key, and cannot be used with DELETE.');
 }
 
 /** Decodes the key from `rest`, the path after `/kv/`, which may be percent-encoded or plain UTF-8. */

@@ -100,7 +100,7 @@ export class BackupReplay {
     if (replayedHash !== stateHash)
       throw createDamagedFileError(
         file,
-        `replays to a different state than a node had after entry ${file.last}${this.#mismatchHint}`,
+        `does not reproduce the state that a node had after entry ${file.last}${this.#mismatchHint}`,
       );
     this.#isHashVerified = true;
     return true;
@@ -121,7 +121,7 @@ function loadIntoMachine(snapshot: Snapshot, machine: MachineType): Replay {
   const owner = getSnapshotMachineName(snapshot);
   const suggestions = [owner === 'kv' ? 'Omit --machine.' : 'Pass that state machine: --machine FILE'];
   if (!canOwnSnapshot(machine.name, owner))
-    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'of')}.`, suggestions);
+    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, machine.name, 'for')}.`, suggestions);
   const instance = machine.create();
   if (instance.restore === undefined)
     throw new WrongMachineError('The state machine in --machine has no restore(), so it cannot load a snapshot.');

@@ -134,7 +134,7 @@ export class BackupWriter {
       await this.checkCluster();
       if (resumePoint !== undefined && !canSnapshotFollow(info, resumePoint))
         throw createDivergedHistoryError(
-          `its state after index ${info.index} cannot follow entry ${resumePoint.index}`,
+          `its snapshot at index ${info.index} is inconsistent with the backup's entry ${resumePoint.index}`,
         );
     });
     const { clusterId, index, term } = snapshot;

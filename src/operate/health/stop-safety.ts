@@ -23,7 +23,7 @@ export function findStopBlocker(
   { reserved, unready = [] }: UnavailableNodes,
 ): string | undefined {
   const { leader, nodes } = observation;
-  if (leader === null) return 'No leader answers, so it is not known which nodes have all data.';
+  if (leader === null) return 'No leader is responding, so it is unknown which nodes are up to date.';
   // A node whose log files were deleted while it runs counts as down: its acknowledgements are not durable.
   const observationWithoutLostLogs = markLostLogsAsDown(observation);
   const reliableIds = listPotentialLeaders(observationWithoutLostLogs).map(({ id }) => id);

@@ -88,7 +88,7 @@ export async function signalAndWait(
   const signalled = await Promise.all(nodes.map((node) => signalNode(node, signal)));
   for (const [i, node] of nodes.entries()) {
     if (!(await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS))) {
-      const message = `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
+      const message = `${node.name} is still not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
       throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
     }
     // A node that is shutting down may exit before it gets the signal.

@@ -28,7 +28,7 @@ export async function addToClusterFile(
   const id = generateNodeId();
   const updated = await editCluster(cluster, async (current) => {
     if (current.nodes.length >= MEMBERS_MAX)
-      throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members.`);
+      throw new RaftError('usage', `A cluster can have at most ${MEMBERS_MAX} members.`);
     const usedNames = await listUsedNames(current);
     const chosenName = name ?? chooseNextName(usedNames);
     assertNameUsable(current, chosenName, usedNames);

@@ -89,7 +89,7 @@ async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, time
   if (await pollUntil(check, timeoutMs)) return;
   throw new RaftError(
     'unreachable',
-    `${name} has not caught up within ${timeoutMs / 1_000} s. No further node was restarted.`,
+    `${name} did not catch up within ${timeoutMs / 1_000} s. The remaining nodes were not restarted.`,
     { suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`] },
   );
 }

@@ -60,7 +60,7 @@ export async function readRecording(path: string): Promise<Recording> {
 function describeDamage(path: string, damagedLineNumber: number, lineCount: number): string {
   return damagedLineNumber === lineCount
     ? `The last line of ${path} is incomplete and was skipped.`
-    : `Line ${damagedLineNumber} of ${path} is damaged. It and the ${lineCount - damagedLineNumber} after it were skipped.`;
+    : `Line ${damagedLineNumber} of ${path} is damaged. Lines ${damagedLineNumber} to ${lineCount} were skipped.`;
 }
 
 function createNotRecordingError(path: string): RaftError {

@@ -111,7 +111,7 @@ export class DefinedMachine implements BuiltInMachine {
       const owner = (enablement ?? call)?.machineName;
       const ownerText = owner === undefined ? 'another machine' : describeMachine(owner);
       throw new WrongMachineError(
-        `Entry ${index} is of ${ownerText}, not of ${describeMachine(this.#definition.name)}.`,
+        `Entry ${index} is for ${ownerText}, not for ${describeMachine(this.#definition.name)}.`,
       );
     }
     this.#requireCommands(enablement.names);
@@ -132,7 +132,8 @@ export class DefinedMachine implements BuiltInMachine {
     const listNames = () => `Use one of: ${Object.keys(handlers).join(', ') || '(none)'}.`;
     if (call === undefined || (call.machineName ?? machineName) !== machineName) {
       const otherName = call?.machineName ?? (/^\s*\{\s*"op"/.test(text) ? 'kv' : undefined);
-      const problem = otherName === undefined ? 'is not NAME or NAME JSON' : `is for ${describeMachine(otherName)}`;
+      const problem =
+        otherName === undefined ? 'is not in the form "NAME [JSON]"' : `is for ${describeMachine(otherName)}`;
       const message = `This cluster runs ${describeMachine(machineName)}, but the ${kind} ${problem}.`;
       throw new RaftError('bad-request', message, { suggestions: [listNames()] });
     }

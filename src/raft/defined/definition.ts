@@ -136,7 +136,7 @@ function findProblem(definition: unknown): string | undefined {
   for (const [key, handler] of [...Object.entries(commands), ...Object.entries(Object(queries))]) {
     if (!NAME_PATTERN.test(key)) return describeInvalidName(key);
     if (typeof handler !== 'function') return `${key} is not a function`;
-    if (handler.constructor.name === 'AsyncFunction') return `${key} is async, but must return its result at once`;
+    if (handler.constructor.name === 'AsyncFunction') return `${key} is async, but must be synchronous`;
   }
   for (const key of [...Object.keys(Object(schemas)), ...Object.keys(Object(samples))])
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;

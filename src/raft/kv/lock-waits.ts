@@ -20,7 +20,7 @@ export class LockWaiters {
   async waitWhileQueued(leaseId: number, waitMs: number): Promise<void> {
     if (waitMs === 0 || !this.#isQueued(leaseId)) return;
     if (this.#waits.size >= LOCK_WAITS_MAX)
-      throw new RaftError('too-many', 'Too many requests wait for locks on this node. This one was refused.', {
+      throw new RaftError('too-many', 'Too many requests are waiting for locks on this node. This one was refused.', {
         suggestions: ['Ask again later: the lease keeps its place in the queue.'],
       });
     await new Promise<void>((resolve) => {

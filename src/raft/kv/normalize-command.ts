@@ -68,7 +68,7 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const normalized = normalizeWhitespace(text);
   if (normalized === '') return { type: 'blank' };
   if (QUOTED_KEY_PATTERN.test(normalized))
-    return toInputProblem('the store takes quotes as a part of the key', [suggestJsonForm(normalized)]);
+    return toInputProblem('the quotes would become part of the key', [suggestJsonForm(normalized)]);
   if (/^put [^\n]*\r(put|get|delete) /.test(normalized))
     return toInputProblem('its lines end with CR alone', ['Save the text with LF or CR LF at the end of lines.']);
   const normalizedBytes = encodeUtf8(normalized);

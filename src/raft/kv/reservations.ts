@@ -250,7 +250,7 @@ function throwIfReservation(lock: string | undefined): void {
   if (lock?.startsWith(RESERVATION_PREFIX) !== true) return;
   throw new RaftError(
     'not-permitted',
-    `The lock ${JSON.stringify(lock)} reserves the stop of a node, which needs the role admin. Nothing was changed.`,
+    `The lock ${JSON.stringify(lock)} is a reservation to stop a node, and requires the admin role. Nothing was changed.`,
     {
       suggestions: [
         'raft tls issue NAME --role admin',

@@ -198,7 +198,7 @@ export class SessionMachine {
 function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MACHINE): void {
   const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
   if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))
-    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, name, 'of')}.`, suggestMachine(owner));
+    throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, name, 'for')}.`, suggestMachine(owner));
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -80,7 +80,7 @@ export function validateSessionPlace(place: SessionPlace): string | undefined {
   if (parseSessionId(session) === undefined) return 'its session is not 32 lower-case hexadecimal digits';
   if (!isInIndexRange(sequence) || sequence < 1) return 'its sequence is not an integer from 1 to 2^52';
   if (!isInIndexRange(acknowledgedBelow) || acknowledgedBelow < 1 || acknowledgedBelow > sequence)
-    return 'its acknowledged sequence is not an integer from 1 to its own';
+    return 'its acknowledged sequence is not an integer from 1 to its sequence';
   if (!isInIndexRange(openedAt)) return 'the index at which its session was opened is not an integer from 0 to 2^52';
   return undefined;
 }

@@ -78,15 +78,19 @@ function requireEnabledCommands({ id, url }: PeerAddress, node: IdentifiedNode, 
   if (missingNames.length === 0) return;
   throw new RaftError(
     'unsupported',
-    `Node ${id} at ${url} lacks a command that this cluster has enabled: ${missingNames.join(', ')}. Nothing was changed.`,
+    `Node ${id} ${describeLocation(url)} lacks a command that this cluster has enabled: ${missingNames.join(', ')}. Nothing was changed.`,
     { suggestions: ['Upgrade that node, and add it again.'] },
   );
+}
+
+function describeLocation(url: PeerAddress['url']): string {
+  return url === null ? 'in this process' : `at ${url}`;
 }
 
 function createEarlierClusterDataError({ id, url }: PeerAddress): RaftError {
   return new RaftError(
     'configuration',
-    `Node ${id} at ${url ?? 'this process'} has the data of an earlier cluster with the same flags. Nothing was changed.`,
+    `Node ${id} ${describeLocation(url)} has data from an earlier cluster that used the same flags. Nothing was changed.`,
     {
       suggestions: [
         `Start it with an empty data directory: raft node run --id ${id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
@@ -119,16 +123,16 @@ function verifyIdentity(
   self: LocalIdentity,
   expectedIncarnation: string | null,
 ): void {
-  const location = expected.url ?? 'in this process';
+  const location = describeLocation(expected.url);
   if (reportedIdentity.id !== expected.id) {
-    throw new RaftError('configuration', `The node at ${location} is ${reportedIdentity.id}, not ${expected.id}.`, {
+    throw new RaftError('configuration', `The node ${location} is ${reportedIdentity.id}, not ${expected.id}.`, {
       suggestions: [`Check the address, or use the right id: ${reportedIdentity.id}=${expected.url ?? 'URL'}`],
     });
   }
   if (reportedIdentity.clusterId !== self.clusterId) {
     throw new RaftError(
       'configuration',
-      `Node ${reportedIdentity.id} at ${location} belongs to another cluster (${reportedIdentity.clusterId}, not ${self.clusterId}).`,
+      `Node ${reportedIdentity.id} ${location} belongs to another cluster (${reportedIdentity.clusterId}, not ${self.clusterId}).`,
       {
         suggestions: [
           `Start it with an empty data directory: raft node run --id ${reportedIdentity.id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,

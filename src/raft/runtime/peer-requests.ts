@@ -129,7 +129,7 @@ export class PeerRequests implements TransportHandlers {
 }
 
 function createDuplicateNodeError(reason: string): RaftError {
-  return new RaftError('already-running', `This node cannot continue under its id: ${reason}.`, {
+  return new RaftError('already-running', `This node's id is already in use: ${reason}.`, {
     suggestions: [
       'One of the two processes uses a copy of the data directory. Never start a copy: the node could vote twice.',
       'If the copy is here, delete its directory. Otherwise stop the other process, and start this one again.',

@@ -26,7 +26,7 @@ export function createRejectionError(reason: RejectReason): RaftError {
         {
           suggestions: [
             'raft status   # shows which nodes',
-            'Free disk space on those nodes, or delete keys: deletes work until a disk is completely full.',
+            'Free up disk space on those nodes, or delete keys: deletes work until a disk is completely full.',
           ],
         },
       );

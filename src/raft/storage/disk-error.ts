@@ -9,7 +9,7 @@ export function createDiskError(operation: string, path: string, cause: unknown)
     return new RaftError('disk-full', `Cannot ${operation} ${path}: no space left (${reason}).`, {
       cause,
       suggestions: [
-        `Free space on the file system (df -h '${dirname(path)}'), or raise the quota or file size limit (ulimit -f).`,
+        `Free up space on the file system (df -h '${dirname(path)}'), or raise the quota or file size limit (ulimit -f).`,
         'Then start the node again. No acknowledged write is lost.',
       ],
     });

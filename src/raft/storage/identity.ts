@@ -74,7 +74,7 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
   await requireInitializable(disk, options);
   const peers = expected.isJoining === true ? [] : expected.peers;
   if (expected.clusterId === undefined || peers === undefined) {
-    throw new RaftError('configuration', `${directory} is empty. Node ${expected.id} needs to know its cluster.`, {
+    throw new RaftError('configuration', `${directory} is empty. Node ${expected.id} needs --peers or --join.`, {
       suggestions: [
         `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
         `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,

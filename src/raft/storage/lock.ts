@@ -257,7 +257,7 @@ async function throwIfHolderAlive(path: string, bytes: Buffer, context: LockCont
 function createLockLostError(path: string): RaftError {
   return new RaftError(
     'already-running',
-    `${path} was deleted or replaced, so another process may use this data directory.`,
+    `${path} was deleted or replaced, so another process may be using this data directory.`,
     { suggestions: ['Make sure that only one node uses the directory, and start it again.'] },
   );
 }

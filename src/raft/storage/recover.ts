@@ -139,7 +139,7 @@ function buildStartupState(storedState: HardStateRecord, scanned: ScannedLog, wa
     const lastTruncatedIndex = getLastTruncatedIndex(scanned);
     warnings.push(
       `Entry ${lastTruncatedIndex} had an invalid checksum and was removed, but may have been acknowledged. The node will not ` +
-        'become leader, and votes only for nodes that are at least as up to date, until it has received this entry again.',
+        'become leader, or vote for a node whose log is behind this entry, until it has received the entry again.',
     );
     if (lastTruncatedIndex > state.abstainThrough) state = { ...state, abstainThrough: lastTruncatedIndex };
   }

@@ -91,7 +91,7 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
 function decideForUnknownNode(hello: Hello, context: AdmissionContext): Admission {
   const { member, processAtAddress, isFromLeader, isResponse } = context;
   const problem = member === undefined ? 'stranger' : 'replaced';
-  const description = member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
+  const description = member === undefined ? 'is not a member' : 'has a different data directory than before';
   const reason = `node ${hello.id} ${description}`;
   const isRejoinedMember = hasRejoined(hello, context);
   const mayBeNewMember = member === undefined || isFromLeader || isRejoinedMember;

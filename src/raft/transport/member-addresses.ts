@@ -155,7 +155,7 @@ export function describeUnreachableSelf({
   if (!haveOthersMajority && dataDir !== undefined)
     return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, suggestedUrl)}`;
   const serverFlagUrl = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
-  return `${problem}. If it has moved, and this is not a copy of it, correct its address: raft config add ${id}=${suggestedUrl} --server ${serverFlagUrl}${formatTlsFlag(certificate)}`;
+  return `${problem}. If it has moved, and no other copy of it is running, correct its address: raft config add ${id}=${suggestedUrl} --server ${serverFlagUrl}${formatTlsFlag(certificate)}`;
 }
 
 /** Returns the warning about a member that sends from a new address without a confirmed move. */

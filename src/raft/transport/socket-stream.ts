@@ -32,7 +32,7 @@ export function createSocketDialer(
       const isPlaintext = url.startsWith('http:');
       onTlsFailure(
         url,
-        isPlaintext ? 'this address is not encrypted' : 'it needs TLS, and this node has no certificate',
+        isPlaintext ? 'its address does not use https' : 'it needs TLS, and this node has no certificate',
       );
       setImmediate(() => events.onClose());
       return CLOSED_STREAM;

@@ -48,7 +48,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
       applied.delete(result.index);
       sessions.add(replayed.session);
       if (replayed.response !== result.response)
-        problem ??= `${command} at index ${result.index} got ${result.response}, but ${replayed.response} in a replay.`;
+        problem ??= `${command} at index ${result.index} got ${result.response}, but a replay got ${replayed.response}.`;
       if (result.index <= after) problem ??= `${command} has index ${result.index}, but was sent after entry ${after}.`;
     }
   }

@@ -29,6 +29,6 @@ it('raft bench sends no more than the rate that was asked for', async () => {
   const ended = await cluster.run('bench', '--duration', '1', '--rate', '40', '--json');
   expect(JSON.parse(ended.stdout).writes).toBeLessThanOrEqual(40);
   expect((await cluster.run('bench', '--duration', '2')).stdout).toMatch(
-    /writes\/s.*\nlatency: p50 .*\n.*Limit of one connection/s,
+    /writes\/s.*\nlatency: p50 .*\n.*Maximum for one connection/s,
   );
 });

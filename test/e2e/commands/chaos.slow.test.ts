@@ -118,7 +118,7 @@ it('chaos passes a defined machine, and catches a version of it that is not dete
   const failed = await own.run('chaos', '--duration', '1', '--machine', randomFile);
   const refused = await own.run('chaos', '--machine', 'kv');
 
-  expect([passed.code, passed.stdout]).toEqual([0, expect.stringMatching(/add: [1-9].*Checked by a replay/s)]);
+  expect([passed.code, passed.stdout]).toEqual([0, expect.stringMatching(/add: [1-9].*Checked by replaying/s)]);
   expect([failed.code, failed.stdout]).toEqual([4, expect.stringContaining('differs from a replay')]);
   expect(refused.stderr).toContain('runs the machine "queue", not the key-value store');
 });

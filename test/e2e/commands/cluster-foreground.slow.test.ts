@@ -70,7 +70,7 @@ describe('a cluster in the foreground', () => {
     up.child.kill('SIGKILL');
 
     await eventually('the node has ended', async () => areGone(pids));
-    expect(await cluster.output('node1')).toMatch(/stopping: the supervisor has ended\n(.*\n)*.* node1 has stopped\n$/);
+    expect(await cluster.output('node1')).toMatch(/stopping: the supervisor exited\n(.*\n)*.* node1 has stopped\n$/);
   });
 
   it('succeeds when another command stops the cluster, even if its own processes have died', async () => {

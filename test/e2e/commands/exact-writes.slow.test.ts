@@ -106,7 +106,7 @@ describe('a transaction from flags', () => {
   it('reports no change if it has none, and leaves a pipe alone', async () => {
     expect(await shell('cat input | { txn --if-absent absent; cat; }', 'kept')).toEqual({
       stdout: expect.stringMatching(/^All conditions hold at index \d+. Nothing was changed.\nkept$/),
-      stderr: expect.stringContaining('Standard input is not read.'),
+      stderr: expect.stringContaining('Standard input was ignored.'),
     });
   });
 });

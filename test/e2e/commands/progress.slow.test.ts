@@ -57,7 +57,7 @@ describe('many commands from a file', () => {
     const text = await shown.shows(/ended with (69|75)/);
 
     expect(text).toMatch(/Error: Lines? \d+.*: /);
-    expect(text).toMatch(/Lines 1 to \d+ were applied\. To send the rest.*: tail -n \+\d+ /);
+    expect(text).toMatch(/Lines 1 to \d+ were applied\. To (send the rest|resend .* and continue): tail -n \+\d+ /);
     await cluster.do('cluster start');
   });
 

@@ -84,7 +84,7 @@ it('says what needs the machine, and refuses a wrong one', async () => {
   const isKv = failure('configuration', /"queue".*"kv"/);
   await expect(restoreStateAt(backup, afterB.index, getBuiltInType('kv'))).rejects.toMatchObject(isKv);
   await expect(restoreStateAt(backup, afterB.index, changedMachine)).rejects.toMatchObject(
-    failure('damaged', /a different state than a node had.*--machine may differ/),
+    failure('damaged', /does not reproduce the state that a node had.*--machine may differ/),
   );
 
   await using store = await startNode(createOptions());

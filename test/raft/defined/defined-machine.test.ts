@@ -56,7 +56,7 @@ describe('a command', () => {
   it.each([
     ['{"op":"lock","name":"x"}', 'bad-request', 'the machine "queue", but the command is for the key-value store'],
     ['shop.add "x"', 'bad-request', 'the machine "queue", but the command is for the machine "shop"'],
-    ['queue:enable clear', 'bad-request', 'is not NAME or NAME JSON'],
+    ['queue:enable clear', 'bad-request', 'is not in the form "NAME [JSON]"'],
     ['size', 'bad-request', 'is a query, not a command'],
     ['add mail', 'bad-request', 'not valid JSON'],
     ['constructor', 'unsupported', 'has no command "constructor"'],
@@ -106,13 +106,15 @@ describe('data of another machine or version', () => {
     const [kv, own] = [new SessionMachine(new KvMachine()), start(queue)];
     const restore = (into: SessionMachine, from: SessionMachine) => () => into.restore(takeSnapshot(from), logIndex(1));
     const other = start({ ...queue, name: 'shop' });
-    expect(restore(kv, own.machine)).toThrow(failure('configuration', '"queue", not of the key-value store'));
-    expect(restore(own.machine, kv)).toThrow(failure('configuration', '("kv"), not of the machine "queue"'));
-    expect(restore(other.machine, own.machine)).toThrow(failure('configuration', '"queue", not of the machine "shop"'));
-    expect(() => other.apply('queue:enable add')).toThrow(
-      failure('configuration', '"queue", not of the machine "shop"'),
+    expect(restore(kv, own.machine)).toThrow(failure('configuration', '"queue", not for the key-value store'));
+    expect(restore(own.machine, kv)).toThrow(failure('configuration', '("kv"), not for the machine "queue"'));
+    expect(restore(other.machine, own.machine)).toThrow(
+      failure('configuration', '"queue", not for the machine "shop"'),
     );
-    expect(() => own.apply('put a b')).toThrow(failure('configuration', 'Entry 7 is of another machine'));
+    expect(() => other.apply('queue:enable add')).toThrow(
+      failure('configuration', '"queue", not for the machine "shop"'),
+    );
+    expect(() => own.apply('put a b')).toThrow(failure('configuration', 'Entry 7 is for another machine'));
   });
 
   it('stops a node that lacks an enabled command, in the log or in a snapshot', () => {

@@ -302,7 +302,7 @@ describe('a lock', () => {
     await unlink(join(directory, 'lock'));
     expect(await lock.lost).toMatchObject({
       code: 'already-running',
-      message: `${join(directory, 'lock')} was deleted or replaced, so another process may use this data directory.`,
+      message: `${join(directory, 'lock')} was deleted or replaced, so another process may be using this data directory.`,
     });
     await lock.release();
   });

@@ -56,7 +56,7 @@ it('reports a command that overtakes one that was acknowledged before', () => {
 });
 
 it.each([
-  ['response', () => Math.random(), /at index 1 got .* in a replay/],
+  ['response', () => Math.random(), /at index 1 got .*, but a replay got/],
   ['state', (state: { next: number }) => void Object.assign(state, { next: Math.random() }), /state of node1 differs/],
 ])('reports a machine with a random %s', (_, add, problem) => {
   expect(runNode([1], { ...queue, commands: { add } }).check().problem).toMatch(problem);

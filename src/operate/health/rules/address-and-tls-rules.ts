@@ -35,7 +35,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   // If the responder has another node id, `findOtherPrograms` reports it instead.
   const otherClusterNodes = foreignNodes.filter(({ id, probeFailure }) => probeFailure?.responderId === id);
   if (otherClusterNodes.length === 0) return [];
-  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
+  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they reject each other's connections.`;
   const leaderNode = respondingNodes.find(({ report }) => report === leader);
   const suggestions = [
     `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
@@ -55,7 +55,7 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
 function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   return {
     localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
-    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: moves its data aside, and resyncs from the others`,
+    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # if nobody uses the other cluster, stop ${name} and run this on its machine: moves its data aside, and resyncs from the others`,
   };
 }
 
@@ -134,7 +134,7 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
 function formatPortCheckCommand({ url }: ObservedNode): string {
   const { port, protocol } = new URL(url);
   const defaultPort = protocol === 'https:' ? '443' : '80';
-  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its machine: shows that program`;
+  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its machine: shows the process that listens on the port`;
 }
 
 /** Reports nodes whose configuration has the wrong address for the leader. They accept no messages from it. */
@@ -198,7 +198,7 @@ function suggestCertificateFix(
   if (cause === 'client-without-tls')
     return `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`;
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
-    return `raft tls show FILE   # for the file of ${node.name} and that of ${suspectRejecterName}: they need the same authority`;
+    return `raft tls show FILE   # compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`;
   return {
     authorityArgs: 'tls renew',
     fallbackText: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
@@ -213,7 +213,7 @@ export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlyS
     .filter((node) => !diagnosed.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
   if (outOfReach.length === 0) return [];
   const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
-  const message = `This machine gets no response from ${reasons.join(', ')}, but the other nodes do.`;
+  const message = `This machine cannot reach ${reasons.join(', ')}, but the other nodes can.`;
   return [{ code: 'out-of-reach', nodes: outOfReach, message, suggestions: [] }];
 }
 

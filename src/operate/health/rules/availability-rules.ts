@@ -59,8 +59,8 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
   const incompatible = nodes.filter(({ state }) => state === 'incompatible');
   if (incompatible.length === 0) return [];
   const message =
-    `${formatNodeNames(incompatible)} ${describeProbeFailure(incompatible)}, which cannot work with later ones. ` +
-    'It is unknown whether that release is accepting writes.';
+    `${formatNodeNames(incompatible)} ${describeProbeFailure(incompatible)}, which is incompatible with later ones. ` +
+    'It is unknown whether nodes on that release are accepting writes.';
   const nodeArguments = incompatible.map(({ name }) => name).join(' ');
   const suggestions: readonly Suggestion[] = [
     { localClusterArgs: `cluster stop ${nodeArguments}`, fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
@@ -270,7 +270,7 @@ export function findUnresponsiveLeader(
   if (node === null || diagnosed.has(node)) return [];
   const message =
     `${node.name}, the leader, ${describeProbeFailure([node])}. The others still follow it. ` +
-    'It is unknown whether clients can write; those that are already connected to it may.';
+    'It is unknown whether clients can write; existing connections to it may still work.';
   const checkSuggestion =
     node.state === 'silent'
       ? `Check the machine of ${node.name}: the node may have reached its open file limit (ulimit -n), or be overloaded.`

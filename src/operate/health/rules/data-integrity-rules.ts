@@ -132,7 +132,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const subject = hasSingleOutlier
     ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
     : `The states of ${formatNodeNames(outliers)} differ`;
-  const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} had a different effect.`;
+  const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results on different nodes.`;
   const dumpSuggestion = {
     localClusterArgs: `log dump ${outlier?.name} --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
     fallbackText: `raft log dump DIR --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,

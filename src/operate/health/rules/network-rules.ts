@@ -86,8 +86,8 @@ function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
 }
 
 function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
-  const reverseNote = worksInReverse === false ? `, and that of ${to.name} to ${stripScheme(from.url)}` : '';
-  return `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and packet loss.`;
+  const reverseNote = worksInReverse === false ? `, and ${to.name} to ${stripScheme(from.url)}` : '';
+  return `Make sure that ${from.name} can connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and packet loss.`;
 }
 
 /** Reports latency so high that a few late messages cause an election. `diagnosed`: nodes already reported. */

@@ -86,7 +86,7 @@ export function findOverload({ leader, nodes }: Observation, diagnosed: Readonly
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
   const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
-  const suggestion = 'Send fewer commands at a time, or combine several changes in one.';
+  const suggestion = 'Send fewer commands at a time, or combine several changes into one command.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
 
@@ -125,7 +125,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     const isPastStartup = stats.uptimeMs >= STARTUP_GRACE_MS;
     if (leader !== null && missingEntries > 0 && isPastStartup && isReplicationStuck(status.id, leader)) {
       const leaderNodes = nodes.filter(({ report }) => report === leader);
-      const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
+      const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although they are in contact: new connections between them may be failing, or the entries may be too large for the link.`;
       return reportBehind(message, suggestConnectionTest(leaderNodes, [node]));
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
@@ -194,7 +194,7 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
-        ? ['raft leader transfer   # the watches stay here']
+        ? [`raft leader transfer   # the watches stay on ${node.name}`]
         : []),
       'Watch a prefix instead of many keys, or open watches on other nodes.',
     ];

@@ -114,7 +114,7 @@ export class StateHashes {
     const lastMatchIndex = this.#lastMatchingIndexes.get(peerId) ?? INDEX_ZERO;
     this.#differences.set(peerId, { id: peerId, after: lastMatchIndex, through: firstMismatchIndex });
     this.#logger.warn(
-      `The state of node ${peerId} has diverged from this node: a command between index ${lastMatchIndex + 1} and ${firstMismatchIndex} behaved differently.`,
+      `The state of node ${peerId} has diverged from this node's: a command between index ${lastMatchIndex + 1} and ${firstMismatchIndex} behaved differently.`,
     );
   }
 }

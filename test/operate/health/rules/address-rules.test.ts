@@ -44,10 +44,7 @@ describe('a node that this machine does not reach', () => {
     );
     expect(observation.nodes[2]).toMatchObject({ state: 'running', probeFailure: UNRESOLVED });
     expect(problems(answersWith({ 3: UNRESOLVED }), { peerProbes: [seen('3', report)] })).toEqual([
-      [
-        'out-of-reach',
-        'This machine gets no response from node3 (the name node-3 is not known), but the other nodes do.',
-      ],
+      ['out-of-reach', 'This machine cannot reach node3 (the name node-3 is not known), but the other nodes can.'],
     ]);
   });
 
@@ -121,7 +118,7 @@ it('two names that lead to the same node do not hide the other one', () => {
     ['3', 'follower'],
   ]);
   expect(overview.problems.map(({ message }) => message)).toEqual([
-    'This machine gets no response from node3 (node1 answers there), but the other nodes do.',
+    'This machine cannot reach node3 (node1 answers there), but the other nodes can.',
   ]);
 });
 
@@ -228,7 +225,10 @@ describe('an address at which somebody else answers', () => {
       3: { status: { ...alone, clusterId: 'c' } },
     });
     expect(problems(answers)).toEqual([
-      ['other-cluster', 'node2 and node3 belong to a different cluster than node1, so they refuse each other.'],
+      [
+        'other-cluster',
+        "node2 and node3 belong to a different cluster than node1, so they reject each other's connections.",
+      ],
     ]);
   });
 

@@ -33,7 +33,7 @@ describe('a leader that does not answer', () => {
           code: 'leader-silent',
           nodes: ['node1'],
           message:
-            'node1, the leader, accepts connections, but does not answer. The others still follow it. It is unknown whether clients can write; those that are already connected to it may.',
+            'node1, the leader, accepts connections, but does not answer. The others still follow it. It is unknown whether clients can write; existing connections to it may still work.',
           suggestions: [
             'raft leader transfer',
             expect.stringContaining('open file limit'),

@@ -23,7 +23,7 @@ describe('hundreds of watches', () => {
         nodes: ['node1'],
         message:
           'node1 serves 200 watches, and each of them slows down every write: it uses 43% of a core, and its timers fire up to 110 ms late.',
-        suggestions: ['raft leader transfer   # the watches stay here', expect.stringContaining('prefix')],
+        suggestions: ['raft leader transfer   # the watches stay on node1', expect.stringContaining('prefix')],
       },
     ]);
     expect(problems(0.95, { watches: 200 })).toMatchObject([{ code: 'many-watches' }]);
