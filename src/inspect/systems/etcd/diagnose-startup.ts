@@ -132,7 +132,7 @@ function suggestMemberReplacement(context: AdviceContext): readonly string[] {
     'If most of the other members are running, they have all the data. Replace this one:',
     ...indent(buildProcedures(context).rejoin),
     'If most of them are lost, run `raft log diff` on all data directories: another member may have newer data.',
-    `If none has, stop all members and ${restoreText}`,
+    `If none does, stop all members and ${restoreText}`,
     ...restoreSteps,
   ];
 }
@@ -142,7 +142,10 @@ function suggestRestore(context: AdviceContext): readonly string[] {
   const { database, commitIndex, members } = context;
   const { restore, restoresBackup } = buildProcedures(context);
   if (!restoresBackup && database?.ok && database.consistentIndex >= commitIndex)
-    return [`restore its database. That loses any writes after entry ${database.consistentIndex}:`, ...indent(restore)];
+    return [
+      `restore this database. That loses any writes after entry ${database.consistentIndex}:`,
+      ...indent(restore),
+    ];
   return [
     'salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.',
     ...(members.length === 1

@@ -194,6 +194,15 @@ describe('a member of etcd', () => {
       '--initial-cluster m3=http://127.0.0.1:43031,m1=http://127.0.0.1:43011,m2=http://127.0.0.1:43021',
     );
   });
+
+  it('tells the other members to restore its original database, which the restore moves', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'end-lost'), dir.path, { recursive: true });
+    await dir.write('member.old/snap/db', new Uint8Array());
+    const { advice } = await verdictOn(dir.path);
+    expect(advice.join('\n')).toContain(`mv -T ${dir.path}/member ${dir.path}/member.old2 && mv `);
+    expect(advice.at(-1)).toMatch(/ is now member\.old2\/snap\/db\. .* from that file/);
+  });
 });
 
 describe('a log of etcd without its state', () => {

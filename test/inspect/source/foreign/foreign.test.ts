@@ -115,6 +115,7 @@ describe('a comparison of the logs of other systems', () => {
     });
     expect(best?.log).toBe('etcd/overwritten/m1');
     expect(best?.command).toContain('/etcd/overwritten/m1 --force-new-cluster');
+    expect(best?.command).toMatch(/\n# Then add the other members one at a time.*$/);
   });
 
   it('proposes no member whose state is damaged, although its log is whole', async () => {

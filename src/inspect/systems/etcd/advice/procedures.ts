@@ -39,11 +39,15 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const others = members.filter((member) => member !== self);
   const etcdctl = formatEtcdctl(others, formatTlsFlags(installation));
   const { name, peerUrls } = quoteMember(self);
-  const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'its ID in etcdctl member list');
+  const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'the ID of this member in etcdctl member list');
   const restoresBackup = database?.isReadable !== true;
   const source = restoresBackup
     ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
     : `${dataDirectory}/member/snap/db --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+  // The restore replaces `member/snap/db`. A member that restored the new file would bump the revision a second time.
+  const otherMembersNote = restoresBackup
+    ? OTHER_MEMBERS_NOTE
+    : `# The original database is now ${oldDirectory.split('/').at(-1)}/snap/db. Do the same on each member, from that file, with its own name and URL.`;
   // An earlier paste may have removed the member, and then failed to add it.
   const remove = `{ ! ${etcdctl} member list | grep -q ${id} || ${etcdctl} member remove ${id}; }`;
   return {
@@ -62,11 +66,14 @@ export function buildProcedures(context: AdviceContext): Procedures {
         `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
         ...start,
       ]),
-      ...(members.length === 1 ? [] : [OTHER_MEMBERS_NOTE]),
+      ...(members.length === 1 ? [] : [otherMembersNote]),
     ],
     restoresBackup,
     rebuild: whileStopped([formatMoveStateAside(context), ...start]),
-    continueAlone: whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
+    continueAlone: [
+      ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
+      '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory.',
+    ],
   };
 }
 
@@ -82,7 +89,7 @@ function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
     start: ["echo 'Now start etcd.'"],
     join: ["echo 'Now start etcd with the settings above.'"],
     force: [
-      `etcd --name ${name} --data-dir ${dataDirectory} --force-new-cluster   # only once, with its other options`,
+      `etcd --name ${name} --data-dir ${dataDirectory} --force-new-cluster   # add its usual flags; omit this one on later starts`,
     ],
   };
 }
