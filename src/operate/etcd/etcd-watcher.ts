@@ -105,7 +105,7 @@ export class EtcdWatcher {
     const { system } = overview;
     const loginCount = this.#login?.loginCount ?? 0;
     if (system === undefined || loginCount === 0) return overview;
-    const title = `${system.title}. Logging in has written ${pluralize(loginCount, 'entry', 'entries')} to its log.`;
+    const title = `${system.title}. Logging in wrote ${pluralize(loginCount, 'entry', 'entries')} to its log.`;
     return { ...overview, system: { ...system, title } };
   }
 

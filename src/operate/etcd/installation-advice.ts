@@ -8,7 +8,7 @@ import {
   RANCHER_UNITS,
 } from '../../inspect/systems/etcd/installation.ts';
 
-/** Each step is a clause that completes "On the machine of NAME, ". */
+/** Each step is a clause that completes "On NAME, ". */
 export interface InstallationAdvice {
   readonly processName: string;
   readonly dataDirectory: string;
@@ -19,7 +19,7 @@ export interface InstallationAdvice {
   readonly join: string;
   /** Whether the installation runs `member add` by itself. */
   readonly addsMembers?: boolean;
-  /** A clause that completes "If the keys themselves need that much, ". */
+  /** A clause that completes "If the keys themselves need that much space, ". */
   readonly raiseQuota: string;
 }
 
@@ -75,5 +75,5 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
 }
 
 export function formatStep(memberNames: string, step: string): string {
-  return `On the machine of ${memberNames}, ${step}`;
+  return `On ${memberNames}, ${step}`;
 }

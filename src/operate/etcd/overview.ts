@@ -63,7 +63,7 @@ function describeSkippedChecks(observation: EtcdObservation): readonly string[] 
 }
 
 function formatTitle({ clusterId, members, running }: EtcdObservation): string {
-  if (members.every(({ id }) => id === null)) return 'Assuming etcd: no answer confirms it.';
+  if (members.every(({ id }) => id === null)) return 'Assuming etcd: no endpoint has confirmed it.';
   const versions = new Set(members.flatMap(({ reported }) => reported?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
   const refusal = running[0]?.pollResult.refusal;

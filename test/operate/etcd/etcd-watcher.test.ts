@@ -75,7 +75,7 @@ describe('watching etcd', () => {
     const watcher = watcherOf({ urls: [url], credentials: { name: 'root', password: 'secret' } });
     await watcher.poll(3_000);
     const overview = await watcher.poll(3_000);
-    expect(overview.system?.title).toContain('Logging in has written 1 entry to its log.');
+    expect(overview.system?.title).toContain('Logging in wrote 1 entry to its log.');
     expect(requests.filter((request) => request.includes('/auth/'))).toEqual(['POST /v3/auth/authenticate']);
     expect(JSON.stringify(overview)).not.toMatch(/secret|token-1/);
   });

@@ -71,6 +71,12 @@ describe('a recorded cluster of etcd', () => {
     expect(said.map((text, i) => text.slice(0, problems[i]?.length))).toEqual(problems);
   });
 
+  it('ends the message about a lost quorum with the size of a quorum', async () => {
+    const [problem] = (await recordedOverview('two-of-three-down')).problems;
+    expect(problem?.message).toMatch(/\d\. A quorum needs 2 of 3 voters\.$/);
+    expect(problem?.suggestions).toContain('On m1 and m3, start etcd again.');
+  });
+
   it('is expected to say something about each recording', () => {
     const recorded = readdirSync(join(import.meta.dirname, '../../fixtures/etcd-live'));
     expect(recorded.sort()).toEqual(Object.keys(EXPECTED).sort());

@@ -38,7 +38,7 @@ export const findMembersInOtherClusters: EtcdRule = (observation, context) =>
     .map((member) => ({
       code: 'other-cluster',
       nodes: [member],
-      message: `The cluster has split: ${member.probeFailure?.reason}, the address of ${member.name}, as after a restore of one member. Writes to it do not reach ${formatNodeNames(observation.running)}.`,
+      message: `The cluster has split: ${member.probeFailure?.reason}, the address of ${member.name}. Writes to it do not reach ${formatNodeNames(observation.running)}. This happens if a member is restored alone.`,
       suggestions: [
         `To keep the data of ${member.name}, stop the other members and restore them too. To keep theirs:`,
         formatStep(member.name, context.advice.stop),
@@ -69,7 +69,7 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, running }) => {
     nodes.length === splitBrainResults.length
       ? formatNodeNames(nodes)
       : splitBrainResults.map(({ url }) => url).join(', ');
-  const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each side has its own leader and member list, as after --force-new-cluster.`;
+  const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each side has its own leader and member list. This happens if a member is started with --force-new-cluster.`;
   const suggestions = [
     'Send all clients to one side. Stop the other side, and keep its data directories: they may have writes that exist nowhere else.',
     'raft log diff DIR DIR   # with a data directory from each side: shows where they differ',
@@ -100,7 +100,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation, context) => {
   }
   // Ignore etcd's alarms: they also stop writes, but do not show that the quorum is lost.
   const isOutageCertain = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
-  const reason = `${describeMissingNodes(missing)}, and ${quorum} of ${voterCount} voters are needed`;
+  const reason = `${describeMissingNodes(missing)}. A quorum needs ${quorum} of ${voterCount} voters`;
   const message = isOutageCertain
     ? `Writes are not possible: ${reason}.`
     : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
@@ -177,7 +177,7 @@ function suggestMemberRestarts(
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
       formatStep(names, advice.start),
-      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # on that machine, if it exits again: checks its data directory for damage`,
+      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # if etcd exits again: checks its data directory for damage`,
     ]),
     ...suggestNetworkChecks(missing),
     ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name, advice) ?? []),

@@ -61,7 +61,7 @@ function findAlarmedMembers({ alarms, members }: EtcdObservation, type: string):
 }
 
 function suggestLargerQuota({ advice }: EtcdRuleContext): string {
-  return `If the keys themselves need that much, ${advice.raiseQuota}`;
+  return `If the keys themselves need that much space, ${advice.raiseQuota}`;
 }
 
 /** Reports databases that are at or near their quota while no alarm is active. */
