@@ -43,6 +43,7 @@ export const GENERAL_REMARKS = {
   },
   etcdctl: [
     'All keys get new revisions, and no leases.',
-    'If a key exists again, its transaction prints FAILURE and writes nothing. Then start over with the current data.',
+    'If a key already exists, its transaction prints FAILURE and writes nothing.',
+    'In that case, rerun undelete on a new copy of the data directory.',
   ],
 };

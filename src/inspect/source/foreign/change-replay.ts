@@ -57,7 +57,7 @@ async function* applyAllSources(options: ChangeReplay): AsyncGenerator<readonly 
   if (includesSavedRevisions !== true) return yield* log;
   const revisions = await past.describeKnownRevisions();
   if (revisions !== '')
-    gaps.note = `The files have every change of revisions ${revisions}. Other changes may be missing.`;
+    gaps.note = `The files contain every change in revisions ${revisions}. Other changes may be missing.`;
   yield* weaveSavedRevisions(await past.placeFiles(), isRevisionLog(location) ? undefined : log, options);
 }
 
