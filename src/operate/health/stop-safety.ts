@@ -28,7 +28,7 @@ export function findStopBlocker(
   const observationWithoutLostLogs = markLostLogsAsDown(observation);
   const reliableIds = listPotentialLeaders(observationWithoutLostLogs).map(({ id }) => id);
   const describeUnavailability = (voterId: string, node: ObservedNode | undefined): string | undefined => {
-    if (reserved.includes(voterId)) return 'is reserved to stop';
+    if (reserved.includes(voterId)) return 'is reserved for a restart';
     if (node?.report == null) return 'does not answer';
     const lagMs = voterId === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voterId)?.lagMs;
     // An unknown lag counts as still catching up.

@@ -96,7 +96,7 @@ export function createTransferRejectionError(reason: TransferRejectReason): Raft
 }
 
 function createStopReservedError(reservedIds: readonly string[]): RaftError {
-  const reasons = reservedIds.map((id) => `node ${id} is reserved to stop`).join(', ');
+  const reasons = reservedIds.map((id) => `node ${id} is reserved for a restart`).join(', ');
   return new RaftError('quorum-at-risk', `The new voters could lose their majority: ${reasons}. Nothing was changed.`, {
     suggestions: [
       ...reservedIds.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),

@@ -96,7 +96,7 @@ it('a node may stop only if the others are a majority, and a cluster restarts in
   await cluster.do('upgrade finish', 'node may-stop node1 --reserve 10m --wait 1m');
   expect(await cluster.run('node', 'may-stop', 'node2')).toMatchObject({
     code: 3,
-    stderr: expect.stringContaining('node1 is reserved'),
+    stderr: expect.stringContaining('node1 is reserved for a restart'),
   });
   await cluster.do('node may-stop node1 --release', 'cluster stop node3');
   expect(await cluster.run('node', 'may-stop', 'node2')).toMatchObject({
