@@ -9,7 +9,7 @@ import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
 const SPLIT_EXPLANATION =
-  'Each may have acknowledged writes that another lacks, as after a recovery with peers.json or a restore. Compare their keys with `raft log diff --keys`.';
+  'Each may have acknowledged writes that another lacks. This can happen after a restore, or a recovery with peers.json. Compare their keys with `raft log diff --keys`.';
 
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [

@@ -139,7 +139,9 @@ The exit code is 3 if there are differences.`;
         ? []
         : ['', 'None of these servers can start from its files. To see why:', ...verifyCommands];
     const { log, command, notes, isRestore } = best;
-    const action = isRestore ? `restore the state of ${log}, the newest that is intact` : `continue with ${log}`;
+    const action = isRestore
+      ? `restore the state of ${log}, which has the newest intact database`
+      : `continue with ${log}`;
     const heading =
       newerServers.length === 0
         ? [`If most members are lost, ${action}:`]

@@ -45,12 +45,12 @@ export function findStopBlocker(
   }
   const unavailableIds = new Set([idToStop, ...reasonById.keys()]);
   if (canSurviveWithout(observationWithoutLostLogs, unavailableIds)) return undefined;
-  const reasonsText = reasonById.size === 0 ? '' : `: ${[...reasonById.values()].join(', ')}`;
+  const reasonsText = reasonById.size === 0 ? '' : `, because ${[...reasonById.values()].join(' and ')}`;
   for (const voters of voterSets) {
     const remainingCount = voters.filter((voter) => !unavailableIds.has(voter.id)).length;
     const quorumSize = getQuorumSize(voters.length);
     if (remainingCount < quorumSize)
-      return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasonsText}.`;
+      return `That would leave ${remainingCount} of ${voters.length} voters${reasonsText}. A quorum needs ${quorumSize}.`;
   }
   return `The remaining voters may not be able to reach each other${reasonsText}.`;
 }

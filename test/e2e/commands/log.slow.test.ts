@@ -123,7 +123,7 @@ describe('raft log diff of etcd', () => {
     const { code, stdout, stderr } = await raft(['log', 'diff', member, other, lost]);
 
     expect([code, stderr]).toEqual([0, expect.stringContaining(`${lost} has member/snap/db, but no log.`)]);
-    expect(stdout).toContain(`restore the state of ${lost}, the newest that is intact:`);
+    expect(stdout).toContain(`restore the state of ${lost}, which has the newest intact database:`);
     expect(stdout).toContain(`\n  etcdutl snapshot restore ${lost}/member/snap/db`);
     expect(stdout).toContain(`\n  raft log verify ${lost}\n`);
   });
