@@ -186,7 +186,7 @@ export async function bisectMachineLog(
 function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps, note }: ReplayGaps): readonly string[] {
   const gaps = note ? [note] : [];
   if (isInitialStateUnknown)
-    gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
+    gaps.push(`The state after index ${startIndex} is not known. Only keys changed since then are checked.`);
   if (indexesAfterGaps.length > 0)
     gaps.push(`Entries are missing before index ${indexesAfterGaps.at(-1)}. Their changes are unknown.`);
   return gaps;

@@ -38,7 +38,7 @@ export async function startReplayToTime(
   const replay = await startReplay(location, { at: stopIndex, machine });
   const timeCaveat =
     stopIndex > lastTimestampedIndex
-      ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no timestamp, and may be later.`
+      ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no timestamp, and may be after this time.`
       : undefined;
   if (replay.startTimeMs <= time.getTime()) return { replay, at: stopIndex, note: timeCaveat };
   throw new RaftError(

@@ -108,7 +108,7 @@ function addSegmentNameProblem(
     offset: 0,
     length: 0,
     index: firstIndex,
-    detail: `${name} should begin with index ${firstIndex}, but its name has a different index`,
+    detail: `${name} should begin with index ${firstIndex}, which does not match its name`,
     fatal: true,
   };
   return { ...result, problems: [problem, ...result.problems], fatal: true };

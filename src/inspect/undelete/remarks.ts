@@ -2,11 +2,11 @@
 export const REMARKS = {
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
   'created-by-controller':
-    'Left out: %.\nTheir controllers will recreate them. To write one anyway, name it.\nThe rollout history of a Deployment is not restored.',
+    'Left out: %.\nTheir controllers will recreate them. To write one anyway, pass its name.\nThe rollout history of a Deployment is not restored.',
   'owned-by-operator':
-    'Left out: %.\nAn operator controlled them, and may not recreate them. If one stays missing, name it.',
-  finished: 'Left out: %.\nThey had finished. To run one again, name it.',
-  'possibly-finished': 'Left out: %.\nThey may have finished during a gap in the history. To run one again, name it.',
+    'Left out: %.\nAn operator controlled them, and may not recreate them. If one stays missing, pass its name.',
+  finished: 'Left out: %.\nThey had finished. To rerun one, pass its name.',
+  'possibly-finished': 'Left out: %.\nThey may have finished during a gap in the history. To rerun one, pass its name.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
   'deleted-earlier': 'Left out: %.\nThey were deleted earlier. To write them too, add --since TIME.',
   'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
@@ -16,7 +16,7 @@ export const REMARKS = {
   'unknown-value': 'Left out: %.\nTheir values are unknown. Add a backup from before the deletion: --backup FILE.',
   'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',
   'storage-deleted':
-    'Left out: %.\nTheir reclaim policy was Delete. If the storage of one still exists, name it.\nApply it before its claim.',
+    'Left out: %.\nTheir reclaim policy was Delete. If a volume still has its storage, pass its name.\nApply it before its claim.',
   'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',

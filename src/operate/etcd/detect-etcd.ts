@@ -69,7 +69,7 @@ export async function detectEtcd(
     throw createUnsupportedProgramError(urls, hashicorpStatuses, refusedUrls);
   if (detected === undefined && grpcUrl !== undefined)
     throw new RaftError('unreachable', `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`, {
-      suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
+      suggestions: ['Use the addresses that etcd has in that flag, or in --listen-metrics-urls.'],
     });
   if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
   if (detected !== 'certificate') return detected;

@@ -241,7 +241,7 @@ export class EtcdWatcher {
       ) ??
       (certificateProblem === undefined
         ? 'Use the same flags as for etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
-        : 'Give another one: --cert FILE --key FILE');
+        : 'Use another certificate: --cert FILE --key FILE');
     throw new RaftError('not-permitted', `The state of this etcd is unknown. ${rejectedPoll.url}: ${fullReason}.`, {
       suggestions: [advice],
     });

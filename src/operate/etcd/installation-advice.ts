@@ -58,7 +58,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
       ...staticPod,
       start: 'check the kubelet. The etcd operator manages the pod, and shows its state: oc describe co etcd',
       renewCertificates:
-        'change no file. The etcd operator renews certificates, and shows its state: oc describe co etcd',
+        'do not change any files. The etcd operator renews certificates. Check its status: oc describe co etcd',
       addsMembers: true,
       join: 'follow "Replacing an unhealthy etcd member" in the OpenShift documentation.',
       raiseQuota: 'raise the quota in the settings of the etcd operator: oc edit etcd/cluster',

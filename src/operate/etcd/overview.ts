@@ -57,7 +57,7 @@ export function buildEtcdOverview(
 }
 
 function describeSkippedChecks(observation: EtcdObservation): readonly string[] {
-  const versions = listUnknownVersions(observation).map((version) => version ?? 'without a version');
+  const versions = listUnknownVersions(observation).map((version) => version ?? '(version not reported)');
   if (versions.length === 0 || observation.members.length < 3) return [];
   return [`The links between followers were not checked: raft does not know etcd ${versions.join(', ')}.`];
 }

@@ -122,7 +122,7 @@ describe('the commands for a recorded cluster', () => {
       `${at(1, 2, 3)} endpoint hashkv   # compares them`,
       `${at(3)} member remove f5f66d92905e6606`,
       `${at(3)} member add m1 --peer-urls=http://127.0.0.1:48011`,
-      `${at(3)} alarm disarm   # finally: writes are accepted again`,
+      `${at(3)} alarm disarm   # last step: allows writes again`,
     ]);
   });
 

@@ -121,7 +121,7 @@ function describeTimeUncertainty(
 ): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
-    : `Times in this log are estimates. At that time, the state was at ${unit} ${index}, or a later one up to ${latestPossibleIndex}.`;
+    : `Times in this log are estimates. At the requested time, the ${unit} was between ${index} and ${latestPossibleIndex}.`;
 }
 
 /** Finds the newest readable saved state up to `targetIndex`. Also returns the indexes of newer states, descending. */

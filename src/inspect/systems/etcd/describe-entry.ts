@@ -241,7 +241,7 @@ function describeKeyRange(key: Uint8Array, rangeEnd: Uint8Array): string {
     areBytesEqual(rangeEnd.subarray(0, -1), key.subarray(0, -1));
   return isPrefix
     ? `all keys that begin with ${quotedKey}`
-    : `all keys from ${quotedKey} to before ${quote(decodeUtf8(rangeEnd))}`;
+    : `all keys from ${quotedKey} to ${quote(decodeUtf8(rangeEnd))} (exclusive)`;
 }
 
 /** Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3). */

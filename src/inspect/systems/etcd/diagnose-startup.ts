@@ -119,7 +119,7 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   const { database, starts } = files;
   if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
   return [
-    'Its log is intact from entry 1, so let etcd rebuild its database from it. That loses no write:',
+    'Its log is intact from entry 1, so let etcd rebuild its database from it. No writes are lost:',
     ...indent(rebuild),
     'Use the steps below only if that fails.',
   ];
@@ -201,7 +201,7 @@ async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly st
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
   const quotedPath = quoteShellArg(directory);
   return [
-    `etcd does not use ${quotedPath}/wal and ${quotedPath}/snap. If they hold your missing data, with etcd stopped:`,
+    `etcd does not use ${quotedPath}/wal and ${quotedPath}/snap. If they hold your missing data, stop etcd and run:`,
     ...suggestMoveIntoMember(quotedPath, await files.list('../..')),
   ];
 }

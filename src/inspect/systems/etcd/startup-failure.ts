@@ -147,7 +147,7 @@ function findSilentTruncation(
     notes: isLossCertain
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
-          'If the machine lost power, this was its last write, which it had not acknowledged: start etcd.',
+          'If the machine lost power, only the last, unacknowledged write is lost: start etcd.',
           'If not, its disk has lost data: do not start it.',
         ],
   };
@@ -158,7 +158,7 @@ function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: Che
     return {
       // bbolt does not look for a duplicate when it loads its free list. Other damage can crash etcd at once.
       text: database.problems.every((problem) => problem.endsWith('twice: "already freed"'))
-        ? 'etcd would start, but do not start it: later writes can use the same page twice, and crash it or destroy keys.'
+        ? 'etcd would start, but do not start it: later writes may use a page twice, crashing etcd or destroying keys.'
         : 'Do not start etcd: its state is damaged, so it can crash or overwrite values.',
       notes: [
         'Its keys are still readable. If etcdutl fails or hangs on this database, give it the last backup instead.',

@@ -49,7 +49,7 @@ export const RAFT_BOLTDB: ForeignFormat = {
   diagnoseStartup: (log, files) =>
     diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
-      damageConsequence: 'may not start on this log, or fail later when it needs the damaged entries',
+      damageConsequence: 'may fail to start on this log, or fail later when it needs the damaged entries',
     }),
 };
 

@@ -278,7 +278,7 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
   if (from === undefined || to === undefined || url === undefined) return [];
   // Without these flags (certificate, HTTP/1.1), even a healthy peer would close the connection.
   const [tlsFlags, filesNote] = url.startsWith('https:')
-    ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
+    ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ' (take CA, CERT and KEY from its --peer-* flags)']
     : ['', ''];
   return [
     `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,

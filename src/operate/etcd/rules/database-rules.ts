@@ -76,7 +76,7 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   // A full database has no alarm if someone disarmed the alarm but freed no space. The next write raises a new one.
   const message = isAtQuota(fullest)
     ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
-    : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
+    : `Writes will soon be refused: the database of ${fullest.name} uses ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
   const suggestions = [...suggestCompactAndDefrag(observation, nearlyFull, context), suggestLargerQuota(context)];
   return [{ code: isAtQuota(fullest) ? 'state-full' : 'quota-near', nodes: nearlyFull, message, suggestions }];
 };
@@ -125,7 +125,7 @@ export const findDivergedData: EtcdRule = (observation, context) => {
   const diverged = outliers.length > 0 ? outliers : alarmed;
   const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
   const healthy = members.filter((each) => !diverged.includes(each));
-  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # finally: writes are accepted again`;
+  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # last step: allows writes again`;
   const [member] = diverged;
   if (member === undefined || diverged.length > 1) {
     const message = 'Reads and writes are refused: the data differs between members.';

@@ -68,7 +68,7 @@ describe('the state of a log that begins with entry 1', () => {
       suggestions: expect.arrayContaining([expect.stringContaining('for revisions 1 to 43')]),
     });
     const { note } = await readStateAt(location, { needsValue: () => false, at: new Date('2100-01-01') });
-    expect(note).toContain(`or a later one up to ${(await readStateAt(location, { needsValue: () => false })).index}.`);
+    expect(note).toContain(` and ${(await readStateAt(location, { needsValue: () => false })).index}.`);
   });
 });
 

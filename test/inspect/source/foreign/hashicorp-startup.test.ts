@@ -112,7 +112,7 @@ describe('Nomad', () => {
 
   it.each([
     [15, /^Nomad would start, .* would not catch up\.$/, /^No data is lost/],
-    [33, /^Nomad may not start/, /^Its files list no other server/],
+    [33, /^Nomad may fail to start/, /^Its files list no other server/],
   ])('is judged by its snapshot if entry %i cannot be decoded', async (index, failure, advice) => {
     const { offset = 0 } = readForeign(RAFT_BOLTDB, HEALTHY_LOG).entries[index - 1] ?? {};
     const outcome = await verifyChanged('nomad-server', patch(RAFT_DB, offset, [0xc1]));

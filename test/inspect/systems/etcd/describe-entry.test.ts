@@ -24,7 +24,7 @@ it('a lease checkpoint is not a renewal', () => {
 it('a condition shows its range', () => {
   const compare = field(1, concatBytes([text(3, 'a'), text(64, 'z')]));
   expect(decode(field(6, concatBytes([compare, PUT_ON_SUCCESS]))).description).toBe(
-    'put "a" = "x", if all keys from "a" to before "z" are absent',
+    'put "a" = "x", if all keys from "a" to "z" (exclusive) are absent',
   );
 });
 

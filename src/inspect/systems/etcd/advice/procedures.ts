@@ -161,7 +161,7 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
   return [
     'If the cluster is running, save a new backup with `etcdctl snapshot save`.',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',
-    `If there is none, or it is too old, salvage this one. Add an older one with --backup FILE.${caveat}`,
+    `If there is none, or it is too old, salvage this file. If you have an older backup, add --backup FILE.${caveat}`,
     `  raft log salvage ${source} --output rescued.db`,
   ];
 }

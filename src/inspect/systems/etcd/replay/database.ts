@@ -93,7 +93,7 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
   if (hashMatches === false)
     problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');
-  const checkedAspects = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
+  const checkedAspects = isBeingWritten ? 'only partly, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
     facts: [

@@ -209,7 +209,7 @@ export function suggestBackupRestore(
   if (findFact(facts, 'redacted') !== undefined)
     return ['Do not restore it. It was saved with -redact and lacks the root keys, so no variable could be read.'];
   const programs = program === undefined ? (['Consul', 'Nomad', 'Vault'] as const) : [program];
-  const forceHint = (each: Program) => (each === 'Vault' ? '   # with -force if the cluster has other keys' : '');
+  const forceHint = (each: Program) => (each === 'Vault' ? '   # with -force if the unseal keys differ' : '');
   return [
     'This saves the data of a running cluster, and then replaces it with the backup:',
     ...indent(programs.map((each) => suggestRestore(each, quotedPath) + forceHint(each))),

@@ -58,8 +58,8 @@ function checkNodeId({ program, server }: Member): Finding | undefined {
   const ownId = isOnlyServer ? servers[0]?.id : undefined;
   const advice =
     ownId === undefined
-      ? ['Move it away. The leader then adds the server under a new ID:', suggestMove(program, 'node-id', server)]
-      : ['Write its ID back. Nothing is lost:', `  echo ${quoteShellArg(ownId)} > ${dataDirectory}/node-id`];
+      ? ['Move node-id aside. The leader then adds the server under a new ID:', suggestMove(program, 'node-id', server)]
+      : ['Restore the ID in node-id. Nothing is lost:', `  echo ${quoteShellArg(ownId)} > ${dataDirectory}/node-id`];
   return { failure, advice };
 }
 
@@ -69,7 +69,7 @@ async function checkKeyrings({ program, server, files, raftDirectory }: Member):
     const keys = tryParseJson(text);
     if (text === undefined || (Array.isArray(keys) && keys.length > 0 && keys.every(isGossipKey))) continue;
     const advice = [
-      `Move it away. ${program} then uses the key in its configuration. If the key was rotated, copy the file from another server:`,
+      `Move the file aside. ${program} then uses the key in its configuration. If the key was rotated, copy the file from another server:`,
       suggestMove(program, path, server),
     ];
     return { failure: `would not start, because ${path} is not a list of gossip keys`, advice };
