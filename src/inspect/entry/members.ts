@@ -20,10 +20,16 @@ interface ConfigurationChange {
   readonly configuration: Configuration | undefined;
 }
 
+export type Servers = NonNullable<ForeignPayload['servers']>;
+type AnyMember = { readonly id: string; readonly url: string | null };
+type Roles = Readonly<Record<'voters' | 'learners', readonly AnyMember[]>>;
+
 /** What is known about the members of a log's cluster. */
 export class MemberHistory {
   /** Names by id. A native log holds no names, so the caller adds those that it knows. */
   readonly names = new Map<string, string>();
+  /** The servers before each configuration of hashicorp/raft, by `INDEX DESCRIPTION`, because an index can repeat. */
+  readonly previousServers = new Map<string, Servers>();
   /** The voters that bootstrapped the cluster, which no entry lists. Empty if they are unknown. */
   initialVoters: readonly Member[] = [];
   /** Whether an index was seen twice. If both entries are still in the log, an index does not identify one of them. */
@@ -69,54 +75,53 @@ export class MemberHistory {
   describe(index: bigint, payload: AnyPayload, charactersMax = PREVIEW_CHARACTERS_MAX): string {
     if (payload.kind === 'configuration')
       return formatTextPreview(this.#describeConfiguration(index, payload.configuration), charactersMax);
-    if (payload.kind === 'foreign') return formatTextPreview(this.#describeForeign(payload), charactersMax);
+    if (payload.kind === 'foreign') return formatTextPreview(this.#describeForeign(index, payload), charactersMax);
     return formatEntrySummary(payload, charactersMax, (id) => this.formatName({ id, url: null }));
   }
 
   /** Returns the name of a member or, if that is unknown, a short id or its address. */
-  formatName({ id, url }: { readonly id: string; readonly url: string | null }): string {
+  formatName({ id, url }: AnyMember): string {
     const fallback = id.length <= SHORT_ID_DIGITS ? id : url?.replace(/^\w+:\/\//, '');
     return this.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
   }
 
   #describeConfiguration(index: bigint, { voters, oldVoters, learners }: Configuration): string {
     const oldLearners = this.findChange(index - 1n)?.configuration?.learners ?? learners;
-    const votersBefore = oldVoters ?? voters;
-    const listNames = (members: readonly Member[]) => members.map((member) => this.formatName(member)).sort();
-    const changes = [
-      ...listNames(subtract(voters, votersBefore)).map((name) => `add ${name} as a voter`),
-      ...listNames(subtract(learners, oldLearners)).map((name) => `add ${name} as a learner`),
-      ...listNames(subtract([...votersBefore, ...oldLearners], [...voters, ...learners])).map(
-        (name) => `remove ${name}`,
-      ),
-    ].join(', ');
-    if (changes !== '') return oldVoters === null ? changes : `${changes} (joint consensus)`;
-    return formatRoles({ voter: listNames(voters), learner: listNames(learners) });
+    const before = { voters: oldVoters ?? voters, learners: oldLearners };
+    return this.#describeChange(before, { voters, learners }, oldVoters === null ? '' : ' (joint consensus)');
   }
 
-  #describeForeign(payload: ForeignPayload): string {
+  #describeChange({ voters: oldVoters, learners: oldLearners }: Roles, { voters, learners }: Roles, note = ''): string {
+    const listNames = (members: readonly AnyMember[]) => members.map((member) => this.formatName(member)).sort();
+    const changes = [
+      ...listNames(subtract(voters, oldVoters)).map((name) => `add ${name} as a voter`),
+      ...listNames(subtract(learners, oldLearners)).map((name) => `add ${name} as a learner`),
+      ...listNames(subtract([...oldVoters, ...oldLearners], [...voters, ...learners])).map((name) => `remove ${name}`),
+    ].join(', ');
+    if (changes !== '') return `${changes}${note}`;
+    return Object.entries({ voter: listNames(voters), learner: listNames(learners) })
+      .filter(([, names]) => names.length > 0)
+      .map(([role, names]) => `${pluralize(names.length, role)}: ${names.join(', ')}`)
+      .join('; ');
+  }
+
+  #describeForeign(index: bigint, payload: ForeignPayload): string {
     const { member, servers, description } = payload;
-    if (servers !== undefined && servers.length > 0) {
-      const namesByRole: Record<string, string[]> = { voter: [] };
-      for (const { id, address, role } of servers)
-        namesByRole[role] = [...(namesByRole[role] ?? []), UUID_PATTERN.test(id) ? address : id];
-      return formatRoles(namesByRole);
-    }
+    const previous = servers && this.previousServers.get(`${index} ${description}`);
+    if (servers?.length) return this.#describeChange(toRoles(previous ?? servers), toRoles(servers));
     this.learnName(payload);
     const name = member && this.names.get(member.id);
-    return name === undefined
-      ? description
-      : description.replace(` (${name})`, '').replace(`${member?.id}`, () => name);
+    if (member === undefined || name === undefined) return description;
+    return description.replace(` (${name})`, '').replace(member.id, () => name);
   }
 }
 
-function formatRoles(namesByRole: Readonly<Record<string, readonly string[]>>): string {
-  return Object.entries(namesByRole)
-    .filter(([, names]) => names.length > 0)
-    .map(([role, names]) => `${pluralize(names.length, role)}: ${names.join(', ')}`)
-    .join('; ');
+function toRoles(servers: Servers): Roles {
+  const members = servers.map(({ id, address, role }) => ({ id, role, url: UUID_PATTERN.test(id) ? address : id }));
+  const voters = members.filter(({ role }) => role === 'voter');
+  return { voters, learners: subtract(members, voters) };
 }
 
-function subtract(members: readonly Member[], others: readonly Member[]): readonly Member[] {
+function subtract(members: readonly AnyMember[], others: readonly AnyMember[]): readonly AnyMember[] {
   return members.filter(({ id }) => !others.some((other) => other.id === id));
 }

@@ -80,6 +80,11 @@ describe('raft log inspect on a terminal of 80x24', () => {
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 130 });
   });
 
+  it("names Consul's servers in the list and in the details, without a key being pressed", async () => {
+    const terminal = inspect(fixturePath('consul-kv'));
+    await terminal.shows(/> +1 +1 +1 voter: server-1 [\s\S]*^│ voter +\S+ +\S+ +server-1 /m);
+  });
+
   it('tells what happened to a key, and goes from change to change', async () => {
     const terminal = inspect(fixturePath('etcd/kubernetes'));
     await terminal.shows(/61 entries, no damage ╮$/m);

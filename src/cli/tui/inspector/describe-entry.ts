@@ -52,7 +52,7 @@ function renderEntryFields(payload: AnyPayload, caller: string | undefined, memb
   const timeMs = getPayloadTimeMs(payload);
   const servers = payload.kind === 'foreign' ? (payload.servers ?? []) : [];
   return [
-    ...servers.map(({ id, address, role }) => renderField(role, `${address}  ${id}`)),
+    ...servers.map(({ id, address, role }) => renderField(role, `${address}  ${id}  ${members.names.get(id) ?? ''}`)),
     ...(timeMs === undefined ? [] : [renderField('time', formatUtcTime(timeMs))]),
     ...(caller === undefined ? [] : [renderField('caller', caller)]),
   ];

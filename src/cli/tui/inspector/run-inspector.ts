@@ -119,8 +119,20 @@ class Inspector {
   }
 
   async #startIndexing(): Promise<void> {
-    await loadMemberNames(this.#request.location, this.#indexer.rows.members);
-    await keepIndexed(this.#indexer, (event) => this.#handleEvent(event), { signal: this.#abortController.signal });
+    const { signal } = this.#abortController;
+    const loadNames = () => loadMemberNames(this.#request.location, this.#indexer.rows.members, signal);
+    // The names in a log of hashicorp/raft take a pass over it, so they wait until all rows are shown.
+    let areNamesPending = this.#request.location.segments[0].format?.library === 'hashicorp/raft';
+    if (!areNamesPending) await loadNames();
+    const onEvent = async (event: InspectorEvent) => {
+      await this.#handleEvent(event);
+      if (!areNamesPending || !areRowsLoaded(this.#state)) return;
+      areNamesPending = false;
+      await loadNames();
+      this.#screenContent = { rowContents: this.#screenContent.rowContents, bytes: undefined };
+      await this.#handleEvent(event);
+    };
+    await keepIndexed(this.#indexer, onEvent, { signal });
   }
 
   #handleResize(): void {

@@ -133,7 +133,7 @@ function suggestMove(program: Program, path: string, server: ServerDetails): str
   return `  ${suggestMoveAside(program, [path], server).command}   # with ${program} stopped`;
 }
 
-function readText(path: string, files: ServerFiles): Promise<string | undefined> {
+export function readText(path: string, files: ServerFiles): Promise<string | undefined> {
   return files.read(path, function* (fileBytes) {
     return decodeUtf8(yield { position: 0, length: fileBytes });
   });

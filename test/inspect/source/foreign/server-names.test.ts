@@ -1,0 +1,94 @@
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, it } from 'vitest';
+import { loadMemberNames } from '../../../../src/cli/log/member-names.ts';
+import { inspectLog } from '../../../../src/inspect/entry/output-rows.ts';
+import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
+import type { ForeignFormat } from '../../../../src/inspect/systems/log-format.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
+import { collect } from '../../temp-dir.ts';
+
+const VAULT = join(import.meta.dirname, '../../../fixtures/vault/v1');
+
+let directory: string;
+
+beforeEach(() => {
+  directory = temporaryDirectory();
+  unpackFixture('hashicorp-members.tar.br', directory);
+});
+
+async function describeConfigurations(location: LogLocation): Promise<readonly string[]> {
+  const rows = await collect(inspectLog(location, { members: await loadMemberNames(location), previewMax: 200 }));
+  return rows.flatMap((row) => (row.type === 'entry' && row.kind === 'configuration' ? [row.preview] : []));
+}
+
+async function describeServer(name: string): Promise<readonly string[]> {
+  return await describeConfigurations(await locateAnyLog(join(directory, name)));
+}
+
+function editGossipFile(name: string, edit: (text: string) => string): void {
+  const path = join(directory, name, 'server/serf/snapshot');
+  writeFileSync(path, edit(readFileSync(path, 'utf8')));
+}
+
+it("names Consul's servers by their IDs, even if they have had the same address", async () => {
+  expect(await describeServer('consul-reused')).toEqual([
+    '3 voters: consul-1, consul-2, consul-3',
+    'add consul-4 as a learner',
+    'add consul-4 as a voter',
+    'remove consul-3',
+    'add consul-new as a learner',
+    'add consul-new as a voter',
+  ]);
+});
+
+it("names Nomad's servers from its gossip file", async () => {
+  expect(await describeServer('nomad-removed')).toEqual([
+    '3 voters: nomad-1.global, nomad-2.global, nomad-3.global',
+    'add nomad-4.global as a learner',
+    'add nomad-4.global as a voter',
+    'remove nomad-3.global',
+  ]);
+});
+
+it('shows an address that two servers have had, even if the gossip file lacks one of them', async () => {
+  editGossipFile('nomad-reused', (text) => text.replaceAll(/^.*nomad-3.*\n/gm, ''));
+  expect((await describeServer('nomad-reused')).slice(2, 5)).toEqual([
+    'add nomad-4.global as a voter',
+    'remove 127.0.0.3:4647',
+    'add 127.0.0.3:4647 as a learner',
+  ]);
+});
+
+it('shows the address if its host has had two names', async () => {
+  editGossipFile('nomad-removed', (text) => `${text}alive: other.eu 127.0.0.3:5648\n`);
+  expect((await describeServer('nomad-removed')).at(-1)).toBe('remove 127.0.0.3:4647');
+});
+
+it('shows the address if the gossip file is unreadable', async () => {
+  const path = join(directory, 'nomad-removed/server/serf/snapshot');
+  rmSync(path);
+  mkdirSync(path);
+  expect((await describeServer('nomad-removed')).at(-1)).toBe('remove 127.0.0.3:4647');
+});
+
+it('takes no name from an address, and claims no change, where missing entries may hide a server', async () => {
+  const location = await locateAnyLog(join(directory, 'nomad-removed'));
+  const format: ForeignFormat = {
+    ...RAFT_BOLTDB,
+    createReader: (visitor) =>
+      RAFT_BOLTDB.createReader({ ...visitor, onEntry: (entry) => entry.index === 10n || visitor.onEntry(entry) }),
+  };
+  const previews = await describeConfigurations({ ...location, segments: [{ ...location.segments[0], format }] });
+  expect(previews.slice(2)).toEqual([
+    'add 127.0.0.4:4647 as a voter',
+    '3 voters: 127.0.0.1:4647, 127.0.0.2:4647, 127.0.0.4:4647',
+  ]);
+});
+
+it("shows the changes of Vault's servers by their IDs", async () => {
+  expect(await describeConfigurations(await locateAnyLog(VAULT))).toEqual(['1 voter: v1', 'add v2 as a learner']);
+});
