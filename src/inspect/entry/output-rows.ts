@@ -206,11 +206,12 @@ export function toInspectRow(
   };
 }
 
-/** Formats an entry on one line: the client's command, or a summary of a configuration. */
+/** Formats the `preview` in JSON: a command, or a summary of a configuration. Even an emoji's joiner is a dot. */
 export function formatPayloadPreview(payload: AnyPayload, charactersMax?: number): string {
   if (payload.kind === 'configuration') return formatConfigurationSummary(payload.configuration);
-  if (payload.kind === 'foreign') return formatTextPreview(payload.description, charactersMax);
-  return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
+  const command = 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
+  const preview = payload.kind === 'foreign' ? formatTextPreview(payload.description, charactersMax) : command;
+  return preview.replaceAll('\u200D', '.');
 }
 
 function encodeBase64(bytes: Uint8Array): string {
