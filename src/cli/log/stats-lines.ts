@@ -15,6 +15,8 @@ import { prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';
 
 const BAR_WIDTH = 30;
+/** Labels are padded by length, which is not the width of an emoji whose pictographs are joined. */
+const JOINER = '\u200D';
 /** Characters that fill 0/8 to 7/8 of a cell. */
 const PARTIAL_BLOCKS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
@@ -125,7 +127,7 @@ function renderKeyStats(
     );
     const valueSizeText =
       firstValueBytes === null ? '' : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
-    return `  ${label.padEnd(labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
+    return `  ${label.replaceAll(JOINER, '.').padEnd(labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
   });
   return [`${title}${undercountNote}`, ...lines].join('\n');
 }
@@ -178,7 +180,7 @@ function renderChart(title: string, bars: readonly Bar[], barsMax = SHOWN_BARS_M
     const share = `${Math.round((100 * bytes) / totalBytes)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
     const numbers = `${String(entries).padStart(countWidth)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
-    return `  ${label.padEnd(labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
+    return `  ${label.replaceAll(JOINER, '.').padEnd(labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const omittedCount = bars.length - shown.length;
   return [title, ...lines, ...(omittedCount > 0 ? [`  and ${omittedCount} more: add --json to see all`] : [])].join(

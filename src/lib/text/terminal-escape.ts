@@ -1,9 +1,11 @@
 /** Replaces with a dot each character that could move the cursor, change colours or reverse the writing direction. */
 export function escapeControlCharacters(text: string): string {
-  return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '.');
+  if (!text.includes('\u200D')) return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '.');
+  // A zero-width joiner between two pictographs makes them one emoji, and stays. This pattern is slower to compile.
+  return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}](?<!\p{ExtPict}(?:\p{EMod}|\uFE0F)?\u200D(?=\p{ExtPict}))/gu, '.');
 }
 
 /** Like `escapeControlCharacters`, but keeps line feeds and tabs, which cannot overwrite other text. */
 export function escapeMultilineText(text: string): string {
-  return text.replaceAll(/(?![\n\t])[\p{C}\p{Zl}\p{Zp}]/gu, '.');
+  return text.replaceAll(/[^\n\t]+/g, escapeControlCharacters);
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { MemberHistory } from '../../../src/inspect/entry/members.ts';
+import { formatPayloadPreview } from '../../../src/inspect/entry/output-rows.ts';
 import type { ForeignMember } from '../../../src/inspect/systems/foreign-entry.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { decodePayload, encodePayload } from '../../../src/raft/model/entry.ts';
@@ -94,4 +95,11 @@ it('names a member of etcd once an entry has introduced it', () => {
   expect(describe('remove member 3a1c', { id: '3a1c' })).toBe('remove member 3a1c');
   expect(describe('add member 3a1c (cp3)', { id: '3a1c', name: 'cp3' })).toBe('add member cp3');
   expect(describe('remove member 3a1c', { id: '3a1c' })).toBe('remove member cp3');
+});
+
+it('shows an emoji of several pictographs as it is, except in the preview of JSON', () => {
+  const [entry] = entriesOf([[1, '👩\u200D💻 a\u200Db']]);
+  const payload = decodePayload(entry?.command ?? new Uint8Array());
+  expect(new MemberHistory().describe(1n, payload)).toBe('👩\u200D💻 a.b');
+  expect(formatPayloadPreview(payload)).toBe('👩.💻 a.b');
 });

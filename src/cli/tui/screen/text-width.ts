@@ -5,12 +5,14 @@ import { eastAsianWidth } from 'get-east-asian-width';
 /** Matches text whose characters are all one column wide: the common case, and a fast path. */
 export const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●○]*$/;
 
-const COMBINING_MARK = /^\p{M}$/u;
+/** A zero-width joiner and the pictograph after it are drawn into the previous cell, like a combining mark. */
+const CHARACTER = /\u200D\p{ExtPict}|./gsu;
+const COMBINING_MARK = /^(?:\p{M}|\u200D.)/u;
 
 export function measureText(text: string): number {
   if (SINGLE_WIDTH_TEXT.test(text)) return text.length;
   let width = 0;
-  for (const character of text) width += measureCharacter(character);
+  for (const [character] of text.matchAll(CHARACTER)) width += measureCharacter(character);
   return width;
 }
 
@@ -19,7 +21,7 @@ export function truncateToWidth(text: string, columns: number): string {
   if (SINGLE_WIDTH_TEXT.test(head)) return head;
   let end = 0;
   let width = 0;
-  for (const character of text) {
+  for (const [character] of text.matchAll(CHARACTER)) {
     width += measureCharacter(character);
     if (width > columns) break;
     end += character.length;

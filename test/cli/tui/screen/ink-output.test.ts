@@ -73,3 +73,11 @@ it('keeps a combining mark that starts a span', () => {
   expect(draw(Output, [[0, line('e\u0301\u0302x')]])).toBe('e\u0301\u0302x');
   expect(draw(Output, [[0, [span('e', 'bold'), span('\u0301x')]]])).toBe('\u001b[1me\u0301\u001b[0mx');
 });
+
+it('gives an emoji of several pictographs two cells', () => {
+  const writes: readonly Write[] = [
+    [4, line('|')],
+    [0, line('👨\u200D👩\u200D👧x')],
+  ];
+  expect(draw(Output, writes)).toBe('👨\u200D👩\u200D👧x |');
+});

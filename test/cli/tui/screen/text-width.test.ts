@@ -15,9 +15,14 @@ describe('the width of a text on a terminal', () => {
     ['日本語', 6],
     ['e\u0301', 1],
     ['😀!', 3],
+    ['👨\u200D👩\u200D👧!', 3],
     ['│░█', 3],
   ])('%s: %d columns', (text, columns) => {
     expect(measureText(text)).toBe(columns);
+  });
+
+  it('is not cut inside an emoji of several pictographs', () => {
+    expect(splitAtWidth('👩\u200D💻👩\u200D🚀', 3)).toEqual(['👩\u200D💻', '👩\u200D🚀']);
   });
 
   it('is never exceeded by what is cut, and nothing of a text is lost where it is wrapped', () => {
