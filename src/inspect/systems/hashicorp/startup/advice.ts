@@ -60,7 +60,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   const clusterSteps = [
     'If most of the other servers are running, they have all the data. Replace this server. On one of the others:',
     `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
-    "Continue only if that worked. A cluster's only server would restart empty.",
+    "Continue only if that worked, or if this cluster's leader has already removed this server. A cluster's only server would restart empty.",
     `Then on this server, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
     `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
