@@ -97,6 +97,15 @@ it.for<readonly [string, () => unknown, string]>([
   if (apply === fails) expect(one.warnings[0]).toMatch(/at .*fails \(/);
 });
 
+it('an apply that overflows the stack gets advice about the stack, not about invalid commands', async () => {
+  const recurse = (): number => recurse() + 1;
+  const [one] = await start(temporaryDirectory(), [untyped(recurse, [])]);
+  if (one === undefined) return expect.unreachable();
+  await expect(clientOf([one]).command('x')).rejects.toMatchObject({
+    suggestions: [expect.stringContaining('more stack or memory'), expect.any(String)],
+  });
+});
+
 it('a caller in the process, and the client of a series, hear of it too', async () => {
   const indexes: number[] = [];
   const [one] = await start(temporaryDirectory(), [untyped(fails, indexes)]);

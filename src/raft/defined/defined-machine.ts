@@ -1,8 +1,8 @@
-import { types } from 'node:util';
 import { decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
 import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
+import { isResourceError } from '../machine/apply-error.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import type { LogIndex } from '../model/brands.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
@@ -18,10 +18,6 @@ import {
   parseInput,
 } from './protocol.ts';
 import { buildState, generateTokens } from './state-tokens.ts';
-
-/** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only the message identifies it. */
-const RESOURCE_ERROR_PATTERN =
-  /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
 export class DefinedMachine implements BuiltInMachine {
@@ -164,10 +160,7 @@ function runHandler(handle: () => unknown): Uint8Array {
     if (result instanceof Promise) result.catch(() => {});
     return encodeResult(result);
   } catch (error) {
-    // Inspect only native errors: a handler may throw a client's input, which could imitate a `RangeError`.
-    const { name, message, code } = Object(types.isNativeError(error) && error);
-    if ((name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(message)) || code === 'ERR_MEMORY_ALLOCATION_FAILED')
-      throw error;
+    if (isResourceError(error)) throw error;
     return encodeThrown(error);
   }
 }

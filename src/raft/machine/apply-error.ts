@@ -1,5 +1,10 @@
+import { types } from 'node:util';
 import { RaftError } from '../../lib/errors.ts';
 import type { LogIndex } from '../model/brands.ts';
+
+/** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only the message identifies it. */
+const RESOURCE_ERROR_PATTERN =
+  /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
 
 interface ApplyFault {
   /** What `apply` did, such as "returned a string". */
@@ -34,11 +39,20 @@ export class ApplyError extends RaftError {
   }
 }
 
+/** Whether `error` shows that the process has run out of stack or memory, which may differ between nodes. */
+export function isResourceError(error: unknown): boolean {
+  // Inspect only native errors: a machine may throw a client's input, which could imitate a `RangeError`.
+  const { name, message, code } = Object(types.isNativeError(error) && error);
+  return (name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(message)) || code === 'ERR_MEMORY_ALLOCATION_FAILED';
+}
+
 export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {
     behavior: `threw "${text}"`,
-    advice: 'Fix apply on every server. Report an invalid command in the response, not with an exception.',
+    advice: isResourceError(cause)
+      ? 'Restart every server with more stack or memory, or with equivalent code that needs less.'
+      : 'Fix apply on every server. Report an invalid command in the response, not with an exception.',
     cause,
   };
 }
