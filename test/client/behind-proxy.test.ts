@@ -19,7 +19,7 @@ it('retries a query if the proxy cannot reach its node, and names the proxy at t
   const outcome = classifyQueryResult(SERVER, answer(502));
   const lastError = outcome.type === 'again' ? outcome.error : undefined;
   const deadline = { timeoutMs: 1000, responseCounts: undefined };
-  expect(createDeadlineError('read', deadline, lastError).message).toContain('proxy that gets no answer');
+  expect(createDeadlineError('read', deadline, lastError).message).toContain('proxy that cannot reach its node');
 });
 
 it('reports that an admin request may take effect after the proxy has timed out', () => {

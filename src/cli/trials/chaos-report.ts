@@ -32,7 +32,7 @@ export function renderChaosSummary(report: ChaosReport): string {
     ...(violation === null ? [] : renderOperations(violation.operations)),
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
-      `${unanswered.toLocaleString('en')} more were not answered.`,
+      `Unanswered: ${unanswered.toLocaleString('en')}.`,
     // `commands` is set only if the cluster runs a defined machine.
     ...(commands === undefined
       ? [

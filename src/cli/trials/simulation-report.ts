@@ -23,7 +23,7 @@ export function renderSeedFailure({ seed, violation, faults, transcript }: SeedR
   return [
     ...transcript,
     '',
-    `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
+    `Seed ${seed} failed the ${violation?.property} check: ${violation?.detail}`,
     ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
     `  ${formatSimulateCommand(seed, { ...scenario, faults })}   # reproduces it, with ${pluralize(faults.length, 'fault')}`,
     '  To watch it, add --record FILE, then run raft top --replay FILE.',

@@ -243,13 +243,13 @@ const PROXY_PROBLEMS: readonly (readonly [statuses: readonly number[], problem: 
   [[401, 403, 407], 'denies access'],
   [[413, 414, 431], 'refuses a request of this size'],
   [[429], 'rate-limits requests'],
-  [[502, 503, 504], 'gets no answer from its node'],
+  [[502, 503, 504], 'cannot reach its node'],
 ];
 
 /** Returns a clause about a response that no node has sent, if its status is typical of a proxy. */
 export function describeProxyStatus(server: string, status: number): string | undefined {
   const problem = PROXY_PROBLEMS.find(([statuses]) => statuses.includes(status))?.[1];
-  return problem && `${server} answers like a proxy that ${problem} (HTTP status ${status})`;
+  return problem && `${server} appears to be a proxy that ${problem} (HTTP status ${status})`;
 }
 
 export function createUnexpectedStatusError(server: string, status: number): RaftError {

@@ -51,7 +51,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
     ].flatMap((each) => each ?? []);
     const changes = [fileTransaction?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
-      throw createUsageError('Give --put, --delete or a condition.', [HELP_SUGGESTION]);
+      throw createUsageError('Pass --put, --delete or a condition.', [HELP_SUGGESTION]);
     if (file === undefined && isInputPiped())
       this.note('Standard input was ignored. To read a transaction from it, add "-".');
     const transaction = {

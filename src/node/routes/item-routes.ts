@@ -208,7 +208,7 @@ export type WritePrecondition =
 function explainChangedEtag({ 'if-match': match = '' }: IncomingHttpHeaders): string {
   const index = /(?<=W\/")\d+|(?<=")\d+(?=[-+;][a-z])/.exec(match)?.[0];
   if (index === undefined) return '';
-  return ` If-Match has an ETag that never matches: it is weak, or a compressing proxy has changed it. Send "${index}".`;
+  return ` The ETag in If-Match can never match: it is weak, or a compressing proxy has changed it. Send "${index}".`;
 }
 
 function formatEtag(index: number): string {

@@ -132,7 +132,7 @@ function findProblem(definition: unknown): string | undefined {
   if (typeof state !== 'function') return 'state must be a function that returns the initial state';
   if (!isRecord(commands) || Object.keys(commands).length === 0) return 'it has no commands';
   if (Object.keys(commands).join().length > COMMAND_NAMES_LENGTH_MAX)
-    return `the names of its commands have more than ${COMMAND_NAMES_LENGTH_MAX} characters in all`;
+    return `its command names total more than ${COMMAND_NAMES_LENGTH_MAX} characters`;
   for (const [key, handler] of [...Object.entries(commands), ...Object.entries(Object(queries))]) {
     if (!NAME_PATTERN.test(key)) return describeInvalidName(key);
     if (typeof handler !== 'function') return `${key} is not a function`;

@@ -147,7 +147,7 @@ async function requireMatchingIdentity(disk: Disk, stored: NodeIdentity, options
     throw new RaftError('configuration', message, {
       suggestions: [
         (await mayHaveParticipated(disk))
-          ? 'Omit --peers: the data directory already contains them.'
+          ? 'Omit --peers: the data directory already records the members.'
           : `rm -r ${quoteShellArg(directory)}   # if the first --peers were wrong: it has no votes or entries yet`,
       ],
     });

@@ -31,7 +31,7 @@ it('--auto-join refuses a directory that has other files, and a misspelt variabl
 
 it.each([
   [{ RAFT_NODE_ID: 'one' }, 'RAFT_NODE_ID: Expected a node id'],
-  [{ RAFT_NODE_AUTO_JOIN: 'true' }, 'when using RAFT_NODE_AUTO_JOIN: --peers'],
+  [{ RAFT_NODE_AUTO_JOIN: 'true' }, 'RAFT_NODE_AUTO_JOIN needs --peers'],
 ])('%j is a usage error that names the variable', async (env, message) => {
   const ended = await raft(['node', 'run', '--data-dir', temporaryDirectory()], { env });
   expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });

@@ -215,7 +215,7 @@ describe('a backup', () => {
   });
 
   it.each([
-    ['a different state', () => machine.apply(logIndex(1), encodeUtf8('put unlogged 1'))],
+    ['does not reproduce the state', () => machine.apply(logIndex(1), encodeUtf8('put unlogged 1'))],
     ['another cluster', () => Object.assign(position, { clusterId: 'theirs' })],
     ['does not follow', () => Object.assign(position, { term: 2 })],
   ])('notices intact entries of another history: %s', async (words, diverge) => {

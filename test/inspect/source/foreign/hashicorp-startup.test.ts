@@ -152,7 +152,9 @@ describe('Nomad', () => {
   it('gets the advice for an only server first if its files list no other', async () => {
     const { advice } = await verifyChanged('nomad-server', write(RAFT_DB, HEALTHY_LOG.subarray(0, 8 * PAGE_BYTES)));
     expect(advice[0]).toMatch(/^Its files list no other server.* from its last snapshot/);
-    expect(advice).toContain("has already removed this server. A cluster's only server would restart empty.");
+    expect(advice).toContainEqual(
+      expect.stringMatching(/^Continue only if that worked.* only server would restart empty\.$/),
+    );
   });
 
   it('gets a note if its log ends before its snapshot', async () => {
