@@ -22,7 +22,7 @@ export interface ServiceStats {
   readonly writingForMs: number;
   readonly writes?: RecentWrites;
   readonly peers: readonly PeerStats[];
-  /** The last 300 contacts with peers, including former members, oldest first. */
+  /** The last 10 contacts with each peer, including former members, oldest first. At most 300 in all. */
   readonly contacts?: readonly Contact[];
   /** Which members this node can reach. */
   readonly links?: readonly LinkStats[];
@@ -124,7 +124,7 @@ export interface PeerStats {
   readonly restarts?: Restarts;
 }
 
-/** A period in which a node heard from one process of a peer without a gap. Times are in milliseconds since 1970. */
+/** A period in which one process of a peer was in touch, and did not lead or campaign. In milliseconds since 1970. */
 export interface Contact {
   readonly id: NodeId;
   readonly name: string;

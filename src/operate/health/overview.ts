@@ -67,7 +67,7 @@ export interface NodeOverview {
   readonly stopCause?: string;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
-  /** When the leader heard from processes of this node that can no longer report their own events. Absent if never. */
+  /** When the leader heard from this node as a follower, before it died or restarted. Absent if never. */
   readonly pastContacts?: readonly { readonly fromMs: number; readonly toMs: number }[];
   readonly version: string | null;
   /**

@@ -41,10 +41,13 @@ interface CounterSample {
 interface PeerContact {
   readonly roundTrips: Histogram;
   lastMessageAtMs: number;
+  lastRequestAtMs?: number;
 }
 
 const EVENTS_MAX = 300;
 const CONTACTS_MAX = 300;
+/** Keeps a flapping peer from displacing the others, and from inflating every report. */
+const CONTACTS_PER_PEER_MAX = 10;
 /** Members greet each other every second, so a silence of this length ends a contact. */
 const CONTACT_GAP_MS = 3_000;
 
@@ -159,6 +162,7 @@ export class StatsRecorder {
     const contact = this.#contacts.get(peer) ?? { roundTrips: new Histogram(), lastMessageAtMs: nowMs };
     this.#contacts.set(peer, contact);
     contact.lastMessageAtMs = nowMs;
+    if (requestId === undefined) contact.lastRequestAtMs = nowMs;
     const sentAtMs = requestId === undefined ? undefined : this.#requestSendTimes.get(requestId);
     if (requestId === undefined || sentAtMs === undefined) return;
     this.#requestSendTimes.delete(requestId);
@@ -172,10 +176,18 @@ export class StatsRecorder {
     if (restarts === undefined) this.#peerRestarts.set(hello.id, new PeerRestarts(hello, nowMs));
     else restarts.onHello(hello, nowMs);
     const { id, name = '', run } = hello;
-    const toMs = this.#clock.wallMs();
     const last = this.#contactHistory.findLast(({ contact }) => contact.id === id);
-    if (last?.run === run && toMs - last.contact.toMs < CONTACT_GAP_MS) last.contact = { ...last.contact, toMs };
-    else this.#contactHistory.push({ run, contact: { id, name, fromMs: toMs, toMs } });
+    // Only leaders and candidates send requests, and a contact is evidence that the peer was a follower.
+    const { lastRequestAtMs = Number.NEGATIVE_INFINITY } = this.#contacts.get(id) ?? {};
+    if (last?.run === run && nowMs - lastRequestAtMs < CONTACT_GAP_MS) return;
+    const toMs = this.#clock.wallMs();
+    if (last?.run === run && toMs - last.contact.toMs < CONTACT_GAP_MS) {
+      last.contact = { ...last.contact, toMs };
+      return;
+    }
+    this.#contactHistory.push({ run, contact: { id, name, fromMs: toMs, toMs } });
+    const surplus = this.#contactHistory.filter(({ contact }) => contact.id === id).at(-CONTACTS_PER_PEER_MAX - 1);
+    if (surplus !== undefined) this.#contactHistory.splice(this.#contactHistory.indexOf(surplus), 1);
     if (this.#contactHistory.length > CONTACTS_MAX) this.#contactHistory.shift();
   }
 

@@ -76,3 +76,44 @@ it('a node remembers when it heard from which peer, and the configuration before
   ]);
   expect(events.at(-1)).toMatchObject({ voters: ['1', '2'], before: { voters: ['1', '2', '3'] } });
 });
+
+function createContactRecorder() {
+  let nowMs = 0;
+  const clock = Object.assign(new SimClock(), { nowMs: () => nowMs, wallMs: () => nowMs });
+  const recorder = new StatsRecorder(clock, () => null);
+  const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+  return {
+    recorder,
+    hear(id: number, second: number) {
+      nowMs = 1000 * second;
+      recorder.recordHello({ id: nodeId(String(id)), run: 'a', incarnation: 'a', startCount: 1 } as Hello);
+    },
+    listContacts: (id: number) =>
+      recorder
+        .report(restoredCore({ size: 3, entries: 0 }), logIndex(0), disk)
+        .contacts?.filter((contact) => contact.id === String(id))
+        .map(({ fromMs, toMs }) => [fromMs / 1000, toMs / 1000]),
+  };
+}
+
+it('a flapping peer displaces only its own contacts', () => {
+  const { hear, listContacts } = createContactRecorder();
+  hear(2, 0);
+  for (let i = 1; i <= 400; i++) hear(3, 10 * i);
+  expect(listContacts(2)).toEqual([[0, 0]]);
+  expect(listContacts(3)).toHaveLength(10);
+  expect(listContacts(3)?.at(-1)).toEqual([4000, 4000]);
+});
+
+it('a peer has no contact while it asks for votes, but does while it responds', () => {
+  const { recorder, hear, listContacts } = createContactRecorder();
+  for (let second = 0; second <= 20; second++) {
+    hear(3, second);
+    const isCampaigning = second >= 5 && second <= 10;
+    recorder.recordPeerMessage(nodeId('3'), isCampaigning ? undefined : second);
+  }
+  expect(listContacts(3)).toEqual([
+    [0, 5],
+    [13, 20],
+  ]);
+});
