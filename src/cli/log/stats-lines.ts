@@ -12,11 +12,10 @@ import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
+import { measureText } from '../tui/screen/text-width.ts';
 import { formatFactName } from './log-lines.ts';
 
 const BAR_WIDTH = 30;
-/** Labels are padded by length, which is not the width of an emoji whose pictographs are joined. */
-const JOINER = '\u200D';
 /** Characters that fill 0/8 to 7/8 of a cell. */
 const PARTIAL_BLOCKS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
@@ -118,7 +117,7 @@ function renderKeyStats(
   const shown = keys
     .slice(0, SHOWN_KEYS_MAX)
     .map((key) => ({ ...key, label: escapeControlCharacters(qualifyKey(key)) }));
-  const labelWidth = Math.max(...shown.map(({ label }) => label.length));
+  const labelWidth = Math.max(...shown.map(({ label }) => measureText(label)));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
     const writes = `${String(entries).padStart(countWidth)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
@@ -127,7 +126,7 @@ function renderKeyStats(
     );
     const valueSizeText =
       firstValueBytes === null ? '' : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
-    return `  ${label.replaceAll(JOINER, '.').padEnd(labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
+    return `  ${padToWidth(label, labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
   });
   return [`${title}${undercountNote}`, ...lines].join('\n');
 }
@@ -171,7 +170,7 @@ function renderKeyUsage({ prefixes, namespaces, keys, programs, keyBytesMissedMa
 function renderChart(title: string, bars: readonly Bar[], barsMax = SHOWN_BARS_MAX): string {
   if (bars.length === 0) return '';
   const shown = bars.slice(0, barsMax);
-  const labelWidth = Math.max(...shown.map(({ label }) => label.length));
+  const labelWidth = Math.max(...shown.map(({ label }) => measureText(label)));
   const totalBytes = sum(bars.map(({ bytes }) => bytes));
   const largestBytes = Math.max(...bars.map(({ bytes }) => bytes));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
@@ -180,7 +179,7 @@ function renderChart(title: string, bars: readonly Bar[], barsMax = SHOWN_BARS_M
     const share = `${Math.round((100 * bytes) / totalBytes)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
     const numbers = `${String(entries).padStart(countWidth)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
-    return `  ${label.replaceAll(JOINER, '.').padEnd(labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
+    return `  ${padToWidth(label, labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const omittedCount = bars.length - shown.length;
   return [title, ...lines, ...(omittedCount > 0 ? [`  and ${omittedCount} more: add --json to see all`] : [])].join(
@@ -199,6 +198,10 @@ function renderLargestCommands({ largest }: LogStats, terminalWidth: number | un
     return `${prefix}${formatTextPreview(preview || kind, previewWidth)}`.trimEnd();
   });
   return ['largest commands', ...lines].join('\n');
+}
+
+function padToWidth(text: string, columns: number): string {
+  return text + ' '.repeat(columns - measureText(text));
 }
 
 function formatBar(fraction: number): string {

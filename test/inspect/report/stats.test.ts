@@ -32,6 +32,15 @@ async function stats(options: OutputRowOptions = {}) {
 }
 
 describe('statistics', () => {
+  it('align keys by their width on the screen', async () => {
+    await using dir = await TempDir.make();
+    const keys = ['abcdef/a', '日本/a', '👩\u200D💻/a'];
+    const log = await dir.write(segmentName(1), encodeFrames(entriesOf(keys.map((key) => [1, `put ${key} 1`]))));
+    const text = renderLogStats(await computeLogStats(await locateLog(log)));
+    for (const label of ['abcdef/', '日本/  ', '👩\u200D💻/    ']) expect(text).toContain(`\n  ${label}  1 entry`);
+    for (const label of ['abcdef/a', '日本/a  ', '👩\u200D💻/a    ']) expect(text).toContain(`\n  ${label}  1 write`);
+  });
+
   it('count entries and bytes by term, kind, operation and key prefix', async () => {
     const found = await stats();
     expect(found).toMatchObject({
