@@ -63,7 +63,7 @@ function writeLine({ characters, styles }: Row, from: number, line: string): voi
 /** `marks` are the combining marks that the text starts with. They belong to the previous cell. */
 function splitIntoCells(text: string): { readonly marks: string; readonly cells: readonly string[] } {
   if (SINGLE_WIDTH_TEXT.test(text)) return { marks: '', cells: text.split('') };
-  const characters = text.match(/\P{M}(?:\p{M}|\u200D.)*/gu) ?? [];
+  const characters = text.match(/\P{M}(?:\p{M}|\u200D\p{ExtPict}?)*/gu) ?? [];
   const cells = characters.flatMap((each) => (measureText(each) === 2 ? [each, CONTINUATION] : [each]));
   return { marks: /^\p{M}*/u.exec(text)?.[0] ?? '', cells };
 }

@@ -81,3 +81,11 @@ it('gives an emoji of several pictographs two cells', () => {
   ];
   expect(draw(Output, writes)).toBe('👨\u200D👩\u200D👧x |');
 });
+
+it('gives its own cell to an ellipsis that cuts an emoji after the joiner', () => {
+  const writes: readonly Write[] = [
+    [4, line('|')],
+    [0, line('👩\u200D…')],
+  ];
+  expect(draw(Output, writes)).toBe('👩\u200D… |');
+});

@@ -16,6 +16,7 @@ describe('the width of a text on a terminal', () => {
     ['e\u0301', 1],
     ['😀!', 3],
     ['👨\u200D👩\u200D👧!', 3],
+    ['👩\u200D…', 3],
     ['│░█', 3],
   ])('%s: %d columns', (text, columns) => {
     expect(measureText(text)).toBe(columns);
