@@ -23,6 +23,7 @@ import {
   type RecoveryChoice,
 } from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
+import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
 import { createUsageError, getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
@@ -164,7 +165,8 @@ The exit code is 3 if there are differences.`;
   async #compare(logs: readonly ServerLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     const members = masker === undefined || this.jsonEnabled() ? undefined : new MemberHistory();
-    if (members !== undefined) for (const location of locations) await loadMemberNames(location, members);
+    if (members !== undefined)
+      for (const location of locations) await loadServerNames(location, await loadMemberNames(location, members));
     return await withThroughputBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);
       const differences = diffLogs(

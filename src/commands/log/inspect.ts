@@ -25,6 +25,7 @@ import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { startReplay } from '../../inspect/replay/replay.ts';
 import { getIndexName } from '../../inspect/source/foreign/etcd-past.ts';
+import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
@@ -87,6 +88,7 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
     }
     await loadMemberNames(location, this.#members);
+    if (!this.jsonEnabled()) await loadServerNames(location, this.#members);
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {

@@ -87,6 +87,11 @@ describe('secrets in a log', () => {
 });
 
 describe('raft log dump and inspect', () => {
+  it("name Consul's servers in a pipe", async () => {
+    const { stdout } = await raft(['log', 'inspect', fixturePath('consul-kv'), '--to', '1']);
+    expect(stdout).toContain('1 voter: server-1\n');
+  });
+
   it('give the entries as they were written, uint64 values exact', async () => {
     for (const name of ['mixed', 'uint64-extremes']) {
       const { stdout } = await raft(['log', 'dump', fixturePath(`seed-log/${name}.log`)]);

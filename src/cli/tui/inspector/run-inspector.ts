@@ -8,6 +8,7 @@ import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import { getIndexName } from '../../../inspect/source/foreign/etcd-past.ts';
+import { loadServerNames } from '../../../inspect/source/foreign/server-names.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
@@ -74,6 +75,8 @@ class Inspector {
   readonly #screen = new ScreenSession<InspectorExit>();
   #state: InspectorState;
   #screenContent: ScreenContent = { rowContents: [], bytes: undefined };
+  /** Whether `#screenContent` was described without names that are known by now. */
+  #isContentStale = false;
   #isReading = false;
   #drawTimer: NodeJS.Timeout | undefined;
   #drawnView: InspectorView | undefined;
@@ -120,17 +123,16 @@ class Inspector {
 
   async #startIndexing(): Promise<void> {
     const { signal } = this.#abortController;
-    const loadNames = () => loadMemberNames(this.#request.location, this.#indexer.rows.members, signal);
-    // The names in a log of hashicorp/raft take a pass over it, so they wait until all rows are shown.
+    await loadMemberNames(this.#request.location, this.#indexer.rows.members);
+    // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
     let areNamesPending = this.#request.location.segments[0].format?.library === 'hashicorp/raft';
-    if (!areNamesPending) await loadNames();
     const onEvent = async (event: InspectorEvent) => {
       await this.#handleEvent(event);
-      if (!areNamesPending || !areRowsLoaded(this.#state)) return;
+      if (!areNamesPending || this.#state.progress !== undefined) return;
       areNamesPending = false;
-      await loadNames();
-      this.#screenContent = { rowContents: this.#screenContent.rowContents, bytes: undefined };
-      await this.#handleEvent(event);
+      await loadServerNames(this.#request.location, this.#indexer.rows.members, signal);
+      this.#isContentStale = true;
+      await this.#readAndDraw();
     };
     await keepIndexed(this.#indexer, onEvent, { signal });
   }
@@ -203,9 +205,11 @@ class Inspector {
     this.#isReading = true;
     try {
       let lastReadState: InspectorState | undefined;
-      while (lastReadState !== this.#state && !this.#abortController.signal.aborted) {
+      while ((lastReadState !== this.#state || this.#isContentStale) && !this.#abortController.signal.aborted) {
         lastReadState = this.#state;
-        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows, this.#screenContent);
+        const reusable = this.#isContentStale ? undefined : this.#screenContent;
+        this.#isContentStale = false;
+        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows, reusable);
       }
     } catch (error) {
       this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });

@@ -2,7 +2,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { loadMemberNames } from '../../../../src/cli/log/member-names.ts';
+import { MemberHistory } from '../../../../src/inspect/entry/members.ts';
 import { inspectLog } from '../../../../src/inspect/entry/output-rows.ts';
+import { loadServerNames } from '../../../../src/inspect/source/foreign/server-names.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
@@ -21,7 +23,9 @@ beforeEach(() => {
 });
 
 async function describeConfigurations(location: LogLocation): Promise<readonly string[]> {
-  const rows = await collect(inspectLog(location, { members: await loadMemberNames(location), previewMax: 200 }));
+  const members = new MemberHistory();
+  await loadServerNames(location, members);
+  const rows = await collect(inspectLog(location, { members, previewMax: 200 }));
   return rows.flatMap((row) => (row.type === 'entry' && row.kind === 'configuration' ? [row.preview] : []));
 }
 
@@ -87,6 +91,45 @@ it('takes no name from an address, and claims no change, where missing entries m
     'add 127.0.0.4:4647 as a voter',
     '3 voters: 127.0.0.1:4647, 127.0.0.2:4647, 127.0.0.4:4647',
   ]);
+});
+
+/** Encodes short strings and small maps as MessagePack. */
+function encodeMsgpack(value: string | object): readonly number[] {
+  if (typeof value === 'string') return [0xa0 + value.length, ...Buffer.from(value)];
+  const fields = Object.entries(value);
+  return [0x80 + fields.length, ...fields.flat().flatMap(encodeMsgpack)];
+}
+
+it.each([
+  ['a later registration renames a server', 0, { Node: 'new' }, 'new'],
+  ['an empty name is ignored', 0, { Node: '' }, 'old'],
+  ['a value that mentions the check is ignored', 2, { Node: 'new', Check: {}, DirEnt: { Value: 'serfHealth' } }, 'old'],
+  ['another check is ignored', 0, { Node: 'new', Check: { CheckID: 'web', Notes: 'like serfHealth' } }, 'old'],
+])('in Consul, %s', async (_, type, fields, name) => {
+  const registration = { Datacenter: 'dc1', ID: 'a', Node: 'old', Check: { CheckID: 'serfHealth' } };
+  const commands = [
+    [0, ...encodeMsgpack(registration)],
+    [type, ...encodeMsgpack({ ...registration, ...fields })],
+  ];
+  const location = await locateAnyLog(join(directory, 'consul-reused'));
+  const format: ForeignFormat = {
+    ...RAFT_BOLTDB,
+    createReader: (visitor) =>
+      RAFT_BOLTDB.createReader({
+        ...visitor,
+        onEntry: (entry) => visitor.onEntry({ ...entry, command: Uint8Array.from(commands.shift() ?? []) }),
+      }),
+  };
+  const members = new MemberHistory();
+  await loadServerNames({ ...location, segments: [{ ...location.segments[0], format }] }, members);
+  expect([...members.names]).toEqual([['a', name]]);
+});
+
+it('makes no pass over the log for the names in other files, or after an abort', async () => {
+  const location = await locateAnyLog(join(directory, 'consul-reused'));
+  const members = await loadMemberNames(location);
+  await loadServerNames(location, members, AbortSignal.abort());
+  expect(members.names.size).toBe(0);
 });
 
 it("shows the changes of Vault's servers by their IDs", async () => {
