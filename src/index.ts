@@ -100,11 +100,13 @@ export type {
   StateMachine,
 } from './raft/state-machine.ts';
 export type {
+  Contact,
   DiskStats,
   History,
   Latencies,
   Latency,
   LinkStats,
+  MemberIds,
   PeerStats,
   ProcessStats,
   ProcessUsage,

@@ -42,6 +42,8 @@ export interface ServiceStats {
   readonly process: ProcessStats | null;
   /** Recent events, oldest first. */
   readonly events: readonly ServiceEvent[];
+  /** The configuration that the first `configuration` event in `events` replaced. Releases up to 0.2.0 omit it. */
+  readonly membersBeforeEvents?: MemberIds;
 }
 
 export interface Totals {
@@ -209,8 +211,14 @@ export interface MemberIds {
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
   | Exclude<CoreEvent, { readonly type: 'configuration' }>
-  /** `before` is the configuration that this node used until then. Releases up to 0.2.0 omit it. */
-  | ({ readonly type: 'configuration'; readonly index: LogIndex; readonly before?: MemberIds } & MemberIds)
+  | {
+      readonly type: 'configuration';
+      readonly index: LogIndex;
+      readonly voters: readonly NodeId[];
+      /** The voters of C_old during joint consensus; otherwise null. */
+      readonly oldVoters: readonly NodeId[] | null;
+      readonly learners: readonly NodeId[];
+    }
   /** A slow disk write, or a pause of the process, that lasted `tookMs`. */
   | { readonly type: 'slow'; readonly what: 'disk' | 'process'; readonly tookMs: number }
 );

@@ -31,7 +31,9 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       return [{ ...base, ...leaderlessField, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
-  const changes = listConfigurations(nodes).map((each, i, all) => toMembershipEvent(each, all[i - 1], getName));
+  const changes = listConfigurations(nodes).map((each, i, all) =>
+    toMembershipEvent(each, all[i - 1] ?? findMembersBefore(each, nodes) ?? each, getName),
+  );
   const listedKeys = new Set<string>();
   return [...changes, ...events, ...nodes.flatMap(listHealingEvents)]
     .sort((a, b) => a.atMs - b.atMs)
@@ -68,11 +70,20 @@ function listConfigurations(nodes: readonly ObservedNode[]): readonly Members[] 
   return [...byIndex.values()].sort((a, b) => a.index - b.index);
 }
 
+/** Finds the configuration that `event` replaced, from a node whose first membership event it is. */
+function findMembersBefore({ index }: Members, nodes: readonly ObservedNode[]): MemberIds | undefined {
+  return (
+    nodes
+      .filter(({ report }) => report?.stats.events.find((each) => each.type === 'configuration')?.index === index)
+      .map(({ report }) => report?.stats.membersBeforeEvents)
+      // A node that joins starts without a configuration, so it does not know what changed.
+      .find((members) => members !== undefined && members.voters.length > 0)
+  );
+}
+
 /** Names the members that changed. If that is unknown, lists all members. */
-function toMembershipEvent(event: Members, last: Members | undefined, getName: (id: string) => string): ClusterEvent {
-  const { atMs, type, index, voters, learners, before } = event;
-  // A node that joins starts without a configuration, so it does not know what changed.
-  const previous = last ?? (before?.voters.length ? before : event);
+function toMembershipEvent(event: Members, previous: MemberIds, getName: (id: string) => string): ClusterEvent {
+  const { atMs, type, index, voters, learners } = event;
   const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
   const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
   if (first === undefined) {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { mergeNodeEvents } from '../../../src/operate/health/cluster-events.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
-import type { ServiceEvent } from '../../../src/raft/stats.ts';
+import type { ServiceEvent, ServiceStats } from '../../../src/raft/stats.ts';
 import { threeNodes } from './reports.ts';
 
 const toIds = (digits: string) => [...digits].map((id) => nodeId(id));
@@ -13,10 +13,14 @@ function configuration(index: number, voters: string, learners = '', oldVoters?:
   return { type: 'configuration', atMs: index, index: logIndex(index), ...members };
 }
 
-/** Node 1 reports `events`, and node 2 a little later. Node 4 is known by name, but is no longer polled. */
 function listEvents(...events: readonly ServiceEvent[]): readonly string[] {
+  return listEventsAfter({}, events);
+}
+
+/** Node 1 reports `events`, and node 2 a little later. Node 4 is known by name, but is no longer polled. */
+function listEventsAfter(stats: Partial<ServiceStats>, events: readonly ServiceEvent[]): readonly string[] {
   const later = events.map((event) => ({ ...event, atMs: event.atMs + 100 }));
-  const results = threeNodes({ 1: { stats: { events } }, 2: { stats: { events: later } } });
+  const results = threeNodes({ 1: { stats: { events } }, 2: { stats: { ...stats, events: later } } });
   const knownNodes = [{ id: '4', name: 'node4', url: 'http://127.0.0.1:4' }];
   return mergeNodeEvents(buildObservation(results, { knownNodes }, 1_000))
     .map(({ node, message }) => `${node}|${message}`)
@@ -46,8 +50,8 @@ it('names the member that changed, even if the members are the same as earlier',
 
 it('names the member of the first change since the nodes started', () => {
   const first = (event: ServiceEvent, voters: string, learners = '') => {
-    const before = { voters: toIds(voters), oldVoters: null, learners: toIds(learners) };
-    return listEvents({ ...event, ...{ before } });
+    const membersBeforeEvents = { voters: toIds(voters), oldVoters: null, learners: toIds(learners) };
+    return listEventsAfter({ membersBeforeEvents }, [event]);
   };
 
   expect(first(configuration(2, '123', '4'), '123')).toEqual(['node4|was added as a learner']);

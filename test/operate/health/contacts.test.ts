@@ -38,10 +38,12 @@ it('a dead node has the latest name that any node heard, or else its address', (
 
 it('a removed node has its name in the events', () => {
   const members = { voters: ['1', '2', '3'].map((id) => nodeId(id)), oldVoters: null, learners: [] };
-  const before = { ...members, learners: [nodeId('4')] };
-  const events: ServiceEvent[] = [{ type: 'configuration', atMs: toMs(-9), index: logIndex(7), ...members, before }];
+  const membersBeforeEvents = { ...members, learners: [nodeId('4')] };
+  const events: ServiceEvent[] = [{ type: 'configuration', atMs: toMs(-9), index: logIndex(7), ...members }];
 
-  const overview = overviewOf({ 1: { stats: { events, contacts: [contact('4', 'node4', -50, -9)] } } });
+  const overview = overviewOf({
+    1: { stats: { events, membersBeforeEvents, contacts: [contact('4', 'node4', -50, -9)] } },
+  });
 
   expect(overview.events).toMatchObject([{ node: 'node4', message: 'was removed' }]);
 });

@@ -140,7 +140,6 @@ const serviceEvent = object<ServiceEvent>({
   voters: optional(array(string)),
   oldVoters: optional(nullable(array(string))),
   learners: optional(array(string)),
-  before: optional(object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) })),
   by: optional(string),
   what: optional(enumeration('disk', 'process')),
   tookMs: optional(number),
@@ -181,6 +180,9 @@ const serviceStats = object<ServiceStats>({
   state: optional(object({ bytes: integer, bytesMax: integer })),
   process: nullable(object({ cpuMs: number, cpu: number, memoryBytes: integer })),
   events: array(serviceEvent),
+  membersBeforeEvents: optional(
+    object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
+  ),
 });
 
 export const nodeReport = object<NodeReport>({

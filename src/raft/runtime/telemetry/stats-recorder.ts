@@ -192,7 +192,7 @@ export class StatsRecorder {
   }
 
   recordInitialConfiguration(configuration: Configuration): void {
-    this.#events.members = toMemberIds(configuration);
+    this.#events.earlierMembers = toMemberIds(configuration);
   }
 
   recordCoreEvent(event: CoreEvent): void {
@@ -246,6 +246,7 @@ export class StatsRecorder {
       disk,
       process: this.#buildProcessStats(),
       events: this.#events.list(),
+      membersBeforeEvents: this.#events.earlierMembers,
     };
   }
 
@@ -319,8 +320,8 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
 }
 
 class EventHistory {
-  /** The configuration that the next change replaces. */
-  members: MemberIds = { voters: [], oldVoters: null, learners: [] };
+  /** The configuration before the oldest event that is kept. */
+  earlierMembers: MemberIds = { voters: [], oldVoters: null, learners: [] };
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
   readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
@@ -335,13 +336,8 @@ class EventHistory {
   }
 
   recordCoreEvent(event: CoreEvent): void {
-    if (event.type !== 'configuration') {
-      this.#add(event);
-      return;
-    }
-    const before = this.members;
-    this.members = toMemberIds(event.configuration);
-    this.#add({ type: 'configuration', index: event.index, ...this.members, before });
+    if (event.type !== 'configuration') this.#add(event);
+    else this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
   }
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
@@ -353,7 +349,10 @@ class EventHistory {
 
   #add(event: WithoutTimestamp<ServiceEvent>): void {
     this.#events.push({ atMs: this.#clock.wallMs(), ...event });
-    if (this.#events.length > EVENTS_MAX) this.#events.shift();
+    const dropped = this.#events.length > EVENTS_MAX ? this.#events.shift() : undefined;
+    if (dropped?.type !== 'configuration') return;
+    const { voters, oldVoters, learners } = dropped;
+    this.earlierMembers = { voters, oldVoters, learners };
   }
 }
 

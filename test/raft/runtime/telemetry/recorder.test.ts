@@ -67,14 +67,18 @@ it('a node remembers when it heard from which peer, and the configuration before
   recorder.recordCoreEvent({ type: 'configuration', index: logIndex(4), configuration, members });
 
   const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
-  const { contacts, events } = recorder.report(core, logIndex(0), disk);
+  const { contacts, events, membersBeforeEvents } = recorder.report(core, logIndex(0), disk);
 
   expect(contacts?.map(({ name, fromMs, toMs }) => [name, fromMs - startMs, toMs - startMs])).toEqual([
     ['node3', 1_000, 2_000],
     ['node3', 9_000, 10_000],
     ['node3', 11_000, 11_000],
   ]);
-  expect(events.at(-1)).toMatchObject({ voters: ['1', '2'], before: { voters: ['1', '2', '3'] } });
+  expect(events.at(-1)).toMatchObject({ voters: ['1', '2'] });
+  expect(membersBeforeEvents?.voters).toEqual(['1', '2', '3']);
+
+  for (let i = 0; i < 300; i++) recorder.recordCoreEvent({ type: 'caughtUp', index: logIndex(4) });
+  expect(recorder.report(core, logIndex(0), disk).membersBeforeEvents?.voters).toEqual(['1', '2']);
 });
 
 function createContactRecorder() {
