@@ -20,11 +20,12 @@ export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
 
   static override description =
-    prose`Finds deletions in the log, the database's old revisions, and any backups. Kubernetes Events and Leases are
-always omitted. Objects that controllers recreate are omitted unless you name them. With --output, writes the selected
-objects as they were before deletion began, reports any that it skips, and prints the kubectl commands that restore the
-rest. If you select by etcd key or --prefix, the file is input for etcdctl txn instead, even for Kubernetes objects. The
-exit code is 3 if there is nothing to list or write. Neither the data nor the cluster is modified.`;
+    prose`Finds deletions in the log, the database's old revisions, and any backups. Transient Kubernetes objects, such
+as Events and Leases, are always omitted. Objects that controllers recreate are omitted unless you name them. With
+--output, writes the selected objects as they were before deletion began, reports any that it skips, and prints the
+kubectl commands that restore the rest. If you select by etcd key or --prefix, the file is input for etcdctl txn
+instead, even for Kubernetes objects. The exit code is 3 if there is nothing to list or write. Neither the data nor the
+cluster is modified.`;
 
   static override usage = 'log undelete [LOG] [NAMES...] [FLAGS]';
 

@@ -40,7 +40,8 @@ All old data is kept in subdirectories. Nodes of the old cluster are rejected if
 
   static override flags = {
     force: Flags.boolean({
-      description: 'Continue even if the surviving nodes are a majority, or committed entries would be lost.',
+      description:
+        'Continue even if the surviving nodes are a majority, a log repair would restore the quorum, or committed entries would be lost.',
     }),
     machine: createMachineFlag('Your state machine file, to include in the suggested commands.'),
     ...dirFlags,
