@@ -37,10 +37,7 @@ export class NodeRejoin extends MembershipCommand {
     prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into a
 subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run the
 command on the node's host with --data-dir. A node that is not part of a local cluster then runs in the foreground. If
-such a node's directory is empty, use raft config remove and raft node run --join instead.
-
-With --data-dir but without --server, the command contacts the initial members recorded in that directory. It uses
-$RAFT_SERVER only if there are none.`;
+such a node's directory is empty, use raft config remove and raft node run --join instead.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',
@@ -55,6 +52,11 @@ $RAFT_SERVER only if there are none.`;
       'With --data-dir: your state machine file. If the node needs one and you omit it, start the node yourself afterwards.',
     ),
     ...serverFlags,
+    server: {
+      ...serverFlags.server,
+      description:
+        'With --data-dir: addresses of other members. Default: $RAFT_SERVER. However, if the directory records the initial members, they take precedence over that variable.',
+    },
     tls: { ...serverFlags.tls, description: "With --data-dir: TLS client certificate. Default: the node's own." },
   };
 

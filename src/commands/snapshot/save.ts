@@ -20,7 +20,8 @@ export class SnapshotSave extends BaseCommand {
 
   static override description =
     prose`The file contains every write that was acknowledged before the command started. Any node can serve the
-snapshot, and writes are not blocked. The file is verified before the command reports success.`;
+snapshot. Writes are not blocked, except that a state machine built with defineMachine pauses while its state is
+encoded. The file is verified before the command reports success.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
