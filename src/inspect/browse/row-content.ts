@@ -62,9 +62,9 @@ export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGene
   let lastRead: RowBytes | undefined;
   for (const row of rows) {
     if (row.type === 'damage') continue;
-    // Reuse the bytes of the last read if they include this row.
+    // Reuse the bytes of the last read if they include this row. In a B-tree file, a later row can come first.
     let bytes =
-      lastRead?.row.segment.path === row.segment.path
+      lastRead?.row.segment.path === row.segment.path && lastRead.row.offset <= row.offset
         ? lastRead.bytes.subarray(row.offset - lastRead.row.offset)
         : EMPTY_BYTES;
     if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, getExcerptLength(row.segment, bytes))) {

@@ -31,6 +31,17 @@ async function entriesIn(log: string, request: SelectionRequest = {}): Promise<r
   );
 }
 
+it.for(['consul', 'nomad-server'])('reads every row of %s, whose pages are not in index order', async (fixture) => {
+  const indexer = new ForeignIndexer(await locateAnyLog(join(FIXTURES, fixture)));
+  await indexer.update();
+  const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
+  expect(rows.some((row, i) => row.offset < (rows[i - 1]?.offset ?? 0))).toBe(true);
+
+  const contents = await readRowContents(rows, new SecretMasker(true));
+
+  expect(contents.map(({ type }) => type)).toEqual(rows.map(() => 'entry'));
+});
+
 describe('the log of a deposed leader of etcd', () => {
   it('shows what the next leader has replaced', async () => {
     expect((await entriesIn('etcd/deposed')).slice(10, 20)).toEqual([
