@@ -31,9 +31,8 @@ export async function applyTransaction(
 ): Promise<{ readonly index: number }> {
   const result = await client.transaction(transaction);
   if (result.applied) return result;
-  const failedConditions = result.failed.map(describeCondition).join('; ');
-  const subject = result.failed.length === 1 ? 'This condition is' : 'These conditions are';
-  throw new RaftError('answered-no', `Nothing was changed. ${subject} false: ${failedConditions}.`);
+  const failedConditions = result.failed.map(describeCondition).join(' and that ');
+  throw new RaftError('answered-no', `Nothing was changed. The transaction requires that ${failedConditions}.`);
 }
 
 /** Runs a read-only query on the key-value store. Unlike `sendKvCommand`, it appends no log entry. */

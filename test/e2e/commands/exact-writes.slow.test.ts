@@ -98,6 +98,15 @@ describe('a transaction from flags', () => {
     await expect(shell('txn --put refused=1 < input', input)).rejects.toMatchObject({ code: 2 });
   });
 
+  it('words the conditions that failed as requirements', async () => {
+    await expect(
+      shell('txn --if-exists absent --if-exists nope --put refused=1 < /dev/null', ''),
+    ).rejects.toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('The transaction requires that "absent" exists and that "nope" exists.'),
+    });
+  });
+
   it('leaves the input of a loop alone', async () => {
     await shell('while read -r line; do txn --put "line=$line" || exit; done < input', `one\n${JSON_LINE}`);
     expect(await get('line')).toBe(JSON_LINE.trim());
