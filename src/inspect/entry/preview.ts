@@ -28,7 +28,10 @@ export function formatTextPreview(text: string, charactersMax: number = PREVIEW_
   const escaped = escapeControlCharacters(leadingPart);
   if (escaped.length <= charactersMax) return escaped;
   const characters = Array.from(escaped);
-  return characters.length > charactersMax ? `${characters.slice(0, charactersMax - 1).join('')}…` : escaped;
+  if (characters.length <= charactersMax) return escaped;
+  const kept = characters.slice(0, charactersMax - 1).join('');
+  // A cut inside an emoji can leave a joiner with nothing to join.
+  return `${kept.replace(/\u200D$/, '')}…`;
 }
 
 /** Splits a value into escaped lines for the inspector. JSON is pretty-printed. */

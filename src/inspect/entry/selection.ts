@@ -77,7 +77,7 @@ export class Selection {
   ) {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
     if (since !== undefined && until !== undefined && since > until)
-      throw new RaftError('usage', `${since.toISOString()} is after ${until.toISOString()}.`);
+      throw new RaftError('usage', `--since (${since.toISOString()}) is after --until (${until.toISOString()}).`);
     this.fromIndex = from;
     this.toIndex = to;
     this.#term = term;

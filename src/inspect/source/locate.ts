@@ -57,7 +57,7 @@ export async function locateLog(path: string): Promise<LogLocation> {
   const [first, ...rest] = nestedSegments.length > 0 ? nestedSegments : await listSegments(path);
   if (first === undefined) {
     throw new RaftError('no-such-file', `The directory ${path} contains no log.`, {
-      suggestions: [`A data directory has its log in ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files.`],
+      suggestions: ['Pass the data directory of one node or server, or a log file.'],
     });
   }
   const location = { kind: 'directory', path, segments: [first, ...rest], end: 'last' } as const;

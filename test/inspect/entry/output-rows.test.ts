@@ -181,3 +181,7 @@ describe('inspect', () => {
     expect(formatCommandPreview(command)).toBe(preview);
   });
 });
+
+it('a preview that is cut inside an emoji does not end with its joiner', () => {
+  expect(formatCommandPreview(new TextEncoder().encode('👩\u200D💻 at work'), 3)).toBe('👩…');
+});

@@ -103,7 +103,11 @@ function renderValues(changes: readonly RequestedChange[]): readonly string[] {
 }
 
 export function renderNamedMembers(configuration: Configuration, members: MemberHistory): readonly Line[] {
-  return renderMembers(configuration, (member) => `${members.formatName(member)}  ${member.url ?? ''}`);
+  return renderMembers(configuration, (member) => {
+    const [name, url] = [members.formatName(member), member.url ?? ''];
+    // A member without a known name is already shown by its address.
+    return url.endsWith(`//${name}`) ? url : `${name}  ${url}`;
+  });
 }
 
 function renderMembers(
