@@ -43,7 +43,7 @@ cluster, use raft cluster up --restore.
 
 With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
 that were created later, but skips keys with a lease. The exit code is 3 if an affected key changes during the restore.
-If the prefix is empty or the backup is from another cluster, a warning shows how many keys will be deleted.`;
+If you pass --prefix "" or the backup is from another cluster, a warning shows how many keys will be deleted.`;
 
   static override usage = [
     'snapshot restore FILE --peers ID=URL,… --output DIR [--at INDEX|TIME]',

@@ -14,11 +14,11 @@ export async function withCurrentPicture(document: string): Promise<string> {
   return document.slice(0, before) + picture + document.slice(after);
 }
 
-/** A small log with one damaged entry, on a terminal of 100x30. */
+/** A small log with one damaged entry, on a terminal of 100x22. */
 async function drawn(): Promise<string> {
   await using dir = await TempDir.make();
   const path = await dir.write(segmentName(1), sampleLog());
-  const inspected = await Inspected.open(path, { columns: 100, rows: 30 }, 'broken.log');
+  const inspected = await Inspected.open(path, { columns: 100, rows: 22 }, 'broken.log');
   await inspected.press(':9<enter>');
   return inspected.frame;
 }

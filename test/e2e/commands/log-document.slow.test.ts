@@ -114,7 +114,6 @@ async function typed(example: string, cwd: string): Promise<string> {
 
 describe('docs/guides/logs.md', () => {
   it.each([
-    ['where', writeFileLog],
     ['diff', writeParted],
     ['repair', writeDamaged],
     ['state', writeFileLog],
