@@ -67,7 +67,7 @@ export class NativeSource implements LogSource {
       // Repair cannot recover anything from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
-    const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # previews a repair`;
+    const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
     return { ok, advice: isRepairable ? [repairCommand] : [] };
   }
 
