@@ -60,6 +60,19 @@ it('names the member of the first change since the nodes started', () => {
   expect(first(configuration(2, '123'), '')).toEqual(['|members are now node1, node2, node3']);
 });
 
+it('ignores the earlier members of a node that started after the first change', () => {
+  const membersBeforeEvents = { voters: toIds('123'), oldVoters: null, learners: toIds('45') };
+  const [first, second] = [configuration(2, '123', '45'), configuration(3, '123', '4')];
+  const results = threeNodes({
+    1: { stats: { events: [second], membersBeforeEvents } },
+    2: { stats: { events: [first, second], membersBeforeEvents: { ...membersBeforeEvents, learners: toIds('4') } } },
+  });
+
+  const events = mergeNodeEvents(buildObservation(results, { knownNodes: [] }, 1_000));
+
+  expect(events.map(({ message }) => message)).toEqual(['was removed', 'was added as a learner']);
+});
+
 it('names every member of a change of several', () => {
   expect(listEvents(configuration(1, '124', '3', '123'), configuration(2, '124', '3'))).toEqual([
     'node4|is becoming a voter; node3 is leaving the voters',
