@@ -20,7 +20,7 @@ code is 2 if the state machine rejects the query.`;
   ];
 
   static override args = {
-    text: requiredArgument('The query, or its name.'),
+    text: requiredArgument('The query text, or the query name if the state machine uses defineMachine.'),
     input: optionalArgument('JSON input for the query.'),
   };
 

@@ -23,7 +23,7 @@ VALUE, and the key must not exist.`;
 
   static override args = {
     key: keyArgument,
-    expected: requiredArgument('The expected value. Omit it with --absent.'),
+    expected: requiredArgument('The expected value. Omit it if you pass --absent.'),
     value: optionalArgument('The new value, or - to read it from standard input.'),
   };
 

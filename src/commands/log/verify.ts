@@ -30,8 +30,7 @@ on a live node, where a write in progress does not count as damage.
 --json prints one object per file. A log file has the fields file, bytes, entries, first, last, problems,
 problemsLeftOut and ok. raft's own snapshots have file, snapshotOf and ok. Other systems' snapshots, databases and
 backups have file, ok and problems, plus fields that depend on the format. For an etcd, Consul, Nomad or Vault data
-directory, a final object says whether the server would start, in the fields system, ok, failure, verdict, notChecked
-and advice.`;
+directory, a final object says whether the server would start, in fields such as system, ok, failure and advice.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

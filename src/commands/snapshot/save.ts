@@ -25,7 +25,7 @@ encoded. The file is verified before the command reports success.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
-  static override args = { file: requiredArgument('The new file, or - for standard output.') };
+  static override args = { file: requiredArgument('The file to create, or - for standard output.') };
 
   static override flags = requestFlags;
 

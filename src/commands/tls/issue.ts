@@ -17,7 +17,7 @@ const VALIDITY_DAYS_MAX = 3_650;
 const CLIENT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 
 export class TlsIssue extends BaseCommand {
-  static override summary = 'Issue a certificate for a node, or a certificate or token for a person or a program.';
+  static override summary = 'Issue a node certificate, or a client certificate or token.';
 
   static override description =
     prose`Writes one file with the private key, the certificate and the CA certificate. Pass the file with --tls; client
