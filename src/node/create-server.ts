@@ -60,15 +60,16 @@ const defaultStateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_
  * ```
  */
 export function createServer(options: CreateServerOptions): Server {
-  const id = readNodeId(options.id);
+  const id = readNodeId(options?.id);
   const { dataDir: directory, name = id, clusterId } = options;
   return createSystemServer({
     id,
     name,
-    machine: toStateMachine(options.apply),
+    machine: toStateMachine(options.apply ?? rejectCommand),
     logger: options.logger ?? NOOP_LOGGER,
     timing: readTiming(options.timing),
     openStore: async (members) => {
+      if (typeof directory !== 'string') throw createUsageError('createServer needs a dataDir.');
       const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
@@ -83,6 +84,11 @@ export function createServer(options: CreateServerOptions): Server {
       }
     },
   });
+}
+
+/** A server without `apply` can still elect a leader, so it fails only at its first command. */
+function rejectCommand(): never {
+  throw new Error('createServer needs the option apply to run commands');
 }
 
 function readTiming(timing: Timing | undefined): Timing {

@@ -1,4 +1,5 @@
 import { fetchNodeIdentity } from '../client/node-identity.ts';
+import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import { readNumber } from '../lib/number-option.ts';
@@ -37,6 +38,7 @@ export interface HttpTransportOptions {
  * ```
  */
 export async function httpTransport(server: Server, options: HttpTransportOptions): Promise<string> {
+  if (options === undefined) throw createUsageError('httpTransport needs options, such as { port: 7701 }.');
   const network = new HttpNetwork(server, {
     ...options,
     port: readNumber('port', options.port, 65_535) ?? 0,

@@ -1,4 +1,4 @@
-// Validates the ids and numbers in requests. Plain JavaScript may pass them as numbers or as text. Errors: `usage`.
+// Validates requests. Plain JavaScript may omit fields, and pass ids and numbers in either type. Errors: `usage`.
 
 import { createUsageError } from '../lib/errors.ts';
 import { readInteger } from '../lib/number-option.ts';
@@ -11,19 +11,28 @@ export function readNodeId(given: unknown): NodeId {
   const isRounded = typeof given === 'number' && given > Number.MAX_SAFE_INTEGER;
   const id = isRounded ? undefined : parseNodeId(String(given));
   if (id !== undefined) return id;
-  throw createUsageError(`"${given}" is not a valid id. Use an integer from 1 to 18446744073709551615, as text.`);
+  const problem = given === undefined ? 'The id of a node is missing' : `"${given}" is not a valid id`;
+  throw createUsageError(`${problem}. Use an integer from 1 to 18446744073709551615, as text.`);
 }
 
-export function readPeers(peers: readonly PeerAddress[]): readonly PeerAddress[] {
+export function readPeers(name: string, peers: readonly PeerAddress[]): readonly PeerAddress[] {
+  if (!Array.isArray(peers) || peers.some((peer) => peer?.id === undefined))
+    throw createUsageError(`${name} must be an array of { id, url }.`);
   return peers.map((peer) => ({ ...peer, id: readNodeId(peer.id) }));
 }
 
 export function readMembershipRequest(request: MembershipRequest): MembershipRequest {
+  // `learners` has no default, because an empty list removes all learners.
+  if (request?.voters === undefined || request.learners === undefined)
+    throw createUsageError('changeConfiguration needs both voters and learners. Nothing was changed.', [
+      'List every member that should remain. Pass learners: [] if there are none.',
+    ]);
   const index = readInteger('expectIndex', request.expectIndex);
   const expectIndex = index === undefined ? null : logIndex(index);
-  return { ...request, voters: readPeers(request.voters), learners: readPeers(request.learners), expectIndex };
+  const [voters, learners] = [readPeers('voters', request.voters), readPeers('learners', request.learners)];
+  return { ...request, voters, learners, expectIndex };
 }
 
 export function readReservationRequest(request: ReservationRequest): ReservationRequest {
-  return { ...request, id: readNodeId(request.id), ttlMs: readInteger('ttlMs', request.ttlMs) ?? request.ttlMs };
+  return { ...request, id: readNodeId(request?.id), ttlMs: readInteger('ttlMs', request.ttlMs) ?? request.ttlMs };
 }

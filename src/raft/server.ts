@@ -1,4 +1,5 @@
 import { assert } from '../lib/assert.ts';
+import { toBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createSafeLogger } from '../lib/logger.ts';
 import { readInteger } from '../lib/number-option.ts';
@@ -90,7 +91,7 @@ export class Server implements RaftService {
         suggestions: ['To change the members of a running cluster, call changeConfiguration.'],
       });
     }
-    const peers = readPeers(members);
+    const peers = readPeers('The members', members);
     validateInitialMembers(this.id, peers);
     this.#initialMembers = peers;
   }
@@ -150,7 +151,7 @@ export class Server implements RaftService {
   command(command: Uint8Array, options: CommandOptions = {}): Promise<CommandResult> {
     // Not `async`, which would allocate another promise for each command: see `ClientRequests.submitCommand`.
     try {
-      return this.#requireRunning().requests.submitCommand(command, options);
+      return this.#requireRunning().requests.submitCommand(toBytes(command), options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -185,7 +186,7 @@ export class Server implements RaftService {
     return await this.#requireRunning().requests.changeConfiguration(readMembershipRequest(request), options);
   }
 
-  async transferLeadership(target: NodeId | null, options: RequestOptions = {}): Promise<TransferResult> {
+  async transferLeadership(target: NodeId | null = null, options: RequestOptions = {}): Promise<TransferResult> {
     return await this.#requireRunning().requests.transferLeadership(
       target === null ? null : readNodeId(target),
       options,
@@ -197,7 +198,7 @@ export class Server implements RaftService {
   }
 
   async readLog(from: LogIndex): Promise<LogPage> {
-    return await this.#requireRunning().readLog(logIndex(readInteger('from', from) ?? 0));
+    return await this.#requireRunning().readLog(logIndex(readInteger('from', from) || 1));
   }
 
   async reserveStop(request: ReservationRequest, options: RequestOptions = {}): Promise<ReservationResult> {
@@ -205,6 +206,8 @@ export class Server implements RaftService {
   }
 
   async watch(selector: ChangeSelector, options: OpenWatchOptions = {}): Promise<Watch> {
+    if (selector === undefined)
+      throw new RaftError('usage', "watch needs { type: 'key', key } or { type: 'prefix', prefix }.");
     const from = readInteger('from', options.from);
     return this.#requireRunning().watches.open(
       selector,

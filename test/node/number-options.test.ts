@@ -8,10 +8,13 @@ import {
   DEFAULT_TIMING,
   httpTransport,
   KvMachine,
+  LocalHub,
+  localPeer,
   type RaftClient,
   type Server,
   startNode,
 } from '../../src/index.ts';
+import { eventually } from '../support/eventually.ts';
 import { queue } from '../support/queue-machine.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -138,6 +141,49 @@ it.for<readonly [string, (value: never) => unknown]>([
       code: 'usage',
       message: expect.stringContaining(name),
     });
+});
+
+describe('an argument that plain JavaScript omits', () => {
+  const nothing = untyped(undefined);
+
+  it.for<readonly [string, () => unknown]>([
+    ['both voters and learners', () => server.changeConfiguration(untyped({ voters: [{ id: '1', url }] }))],
+    ['both voters and learners', () => client.changeConfiguration(untyped({ voters: [{ id: '1', url }] }))],
+    ['both voters and learners', () => server.changeConfiguration(nothing)],
+    ['voters must be an array', () => server.changeConfiguration(untyped({ voters: [url], learners: [] }))],
+    ['learners must be an array', () => server.changeConfiguration(untyped({ voters: [], learners: null }))],
+    ['members must be an array', () => create({}).setConfiguration(nothing)],
+    ['id of a node is missing', () => server.reserveStop(nothing)],
+    ['id of a node is missing', () => createServer(nothing)],
+    ['watch needs', () => server.watch(nothing)],
+    ['httpTransport needs', () => httpTransport(create({}), nothing)],
+    ['needs a dataDir', () => startAlone(create({ dataDir: undefined }))],
+  ])('is named: %s (%#)', async ([text, call]) => {
+    await expect(async () => call()).rejects.toMatchObject({ code: 'usage', message: expect.stringContaining(text) });
+  });
+
+  it('is named in a series of commands', async () => {
+    await expect(server.commands(untyped([{}])).next()).rejects.toMatchObject({ code: 'bad-request' });
+  });
+
+  it('is tolerated if an earlier release tolerated it', async () => {
+    expect((await server.readLog(nothing)).entries[0]).toMatchObject({ index: 1 });
+    await server.command(untyped('put sent as-text'));
+    expect(await client.get('sent')).toBe('as-text');
+    // The only voter has no other voter to choose.
+    await expect(server.transferLeadership()).rejects.toThrow('there is no other voter');
+    const withoutApply = create({ dataDir: temporaryDirectory(), apply: undefined });
+    await startAlone(withoutApply);
+    await eventually('it leads', () => withoutApply.status().role === 'leader' || undefined);
+    await expect(withoutApply.command(PUT)).rejects.toThrow('needs the option apply');
+  });
+
+  function startAlone(alone: Server): Promise<void> {
+    onTestFinished(() => alone.stop());
+    new LocalHub().connect(alone);
+    alone.setConfiguration([localPeer(alone)]);
+    return alone.start();
+  }
 });
 
 it('refuses a rounded id, and a timing that cannot work', () => {

@@ -26,8 +26,8 @@ export function validateInitialMembers(id: NodeId, members: readonly PeerAddress
 
 /** Throws `bad-request` or `too-large` if a command, or its session id and sequence numbers, are invalid. */
 export function validateClientCommand(command: Uint8Array, session: SessionPlace | undefined): void {
-  if (command.length === 0) {
-    throw new RaftError('bad-request', 'A command must have at least one byte.');
+  if (!command?.length) {
+    throw new RaftError('bad-request', 'A command must be a Uint8Array with at least one byte.');
   }
   if (command.length > COMMAND_BYTES_MAX) {
     throw new RaftError('too-large', `A command can have at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`);
