@@ -27,6 +27,9 @@ describe('the library', () => {
     await expect(follower?.watch({ type: 'prefix', prefix: '' })).rejects.toMatchObject({
       code: 'not-leader',
     });
+    const notLeader = { code: 'not-leader', leader: { id: leader.id } };
+    await expect(follower?.finishUpgrade()).rejects.toMatchObject(notLeader);
+    await expect(follower?.reserveStop({ id: leader.id, ttlMs: 5_000, owner: 'ann' })).rejects.toMatchObject(notLeader);
     const options = { signal: AbortSignal.abort() };
     await expect(leader.command(Buffer.from('put through-nobody yes'), options)).rejects.toMatchObject({
       code: 'stopping',

@@ -16,7 +16,7 @@ import {
   type ReservedNode,
   UNKNOWN_START_COUNT,
 } from '../model/lock.ts';
-import { createRejectionError } from '../runtime/rejection-errors.ts';
+import { createRejectionError, getLeaderHint } from '../runtime/rejection-errors.ts';
 import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import { parseKvCommand } from './kv-command.ts';
@@ -58,7 +58,7 @@ export class StopReservations {
   /** Implements `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
     const { core, clock, requireLevel } = this.#deps;
-    if (core.role !== 'leader') throw createRejectionError('not-leader');
+    if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
@@ -107,10 +107,11 @@ export class StopReservations {
   ): Promise<ReservationResult> {
     const { core, getStartCount, propose, waitUntilApplied } = this.#deps;
     const term = core.currentTerm;
-    if (core.role !== 'leader') throw createRejectionError('not-leader');
+    if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
     // Apply the entire log first, to see reservations from earlier leaders and from requests that timed out.
     await waitUntilApplied(core.log.lastIndex, options);
-    if (core.role !== 'leader' || core.currentTerm !== term) throw createRejectionError('not-leader');
+    if (core.role !== 'leader' || core.currentTerm !== term)
+      throw createRejectionError('not-leader', getLeaderHint(core));
     const reservations = this.#listReservations();
     const reserved = reservations.map(({ id }) => id);
     const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);

@@ -28,9 +28,8 @@ import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { identifyMembers, validateMembershipRequest } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { createChangeRejectionError } from './rejection-errors.ts';
+import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
-import { getLeaderHint } from './telemetry/server-status.ts';
 import { createNoKnownLeaderError, createStateFullError, validateClientCommand } from './validation.ts';
 import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
@@ -321,7 +320,7 @@ export class ClientRequests {
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
       const refusal = previewMembershipChange(core, { changeId: 0, ...change });
-      if (refusal !== null) throw createChangeRejectionError(refusal);
+      if (refusal !== null) throw createChangeRejectionError(refusal, getLeaderHint(core));
       return { index: getLatestConfiguration(core).index };
     }
     return await pending.trackMembershipChange(limits, (changeId) =>
@@ -369,21 +368,22 @@ export class ClientRequests {
 
   /** Forwards a request that is safe to retry. Rejects with `not-leader` as soon as another node becomes the leader. */
   async #forwardUntilLeaderChanges<T>(
-    leader: NodeId,
+    target: NodeId,
     signal: AbortSignal,
     send: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { core } = this.#deps;
     const leaderChanged = new AbortController();
     const abortIfLeaderChanged = (): void => {
-      if (core.leaderId !== null && core.leaderId !== leader) leaderChanged.abort();
+      if (core.leaderId !== null && core.leaderId !== target) leaderChanged.abort();
     };
     this.#leaderChangeListeners.add(abortIfLeaderChanged);
     try {
       return await send(AbortSignal.any([signal, leaderChanged.signal]));
     } catch (error) {
       if (!leaderChanged.signal.aborted) throw error;
-      throw new RaftError('not-leader', 'Another node is the leader now.', { cause: error });
+      const leader = getLeaderHint(core);
+      throw new RaftError('not-leader', 'Another node is the leader now.', { cause: error, ...(leader && { leader }) });
     } finally {
       this.#leaderChangeListeners.delete(abortIfLeaderChanged);
     }

@@ -13,7 +13,7 @@ import type { RequestOptions, UpgradeResult } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { createRejectionError } from './rejection-errors.ts';
+import { createRejectionError, getLeaderHint } from './rejection-errors.ts';
 import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
 
 /** How long a command that needs a higher feature level waits for a new cluster to raise its level. */
@@ -122,7 +122,7 @@ export class ClusterLevel {
   async finishUpgrade(limits: WaitLimits): Promise<UpgradeResult> {
     const { core, clock, name } = this.#deps;
     const level = this.#levelMax;
-    if (core.role !== 'leader') throw createRejectionError('not-leader');
+    if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
     // A peer runs a newer version, so this node is the one that still needs the upgrade.
     if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level)) throw createNotUpgradedError([name]);
     if (this.current >= level) return { level: this.current, isRaised: false };

@@ -1,5 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
-import { createApplyError, RaftError } from '../../lib/errors.ts';
+import { createApplyError, type LeaderHint, RaftError } from '../../lib/errors.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
 import { type ApplyResult, createSessionRefusalError } from '../machine/session-machine.ts';
@@ -23,6 +23,7 @@ interface CommittedCommand {
 export class PendingRequests {
   readonly #clock: Clock;
   readonly #recorder: StatsRecorder;
+  readonly #getLeader: () => LeaderHint | undefined;
   readonly #commands: Waiters<CommandResult>;
   readonly #reads: Waiters<LogIndex>;
   readonly #membershipChanges: Waiters<MembershipResult>;
@@ -30,9 +31,10 @@ export class PendingRequests {
   /** The commands that are committed but not yet applied, in log order. */
   readonly #awaitingApply: CommittedCommand[] = [];
 
-  constructor(clock: Clock, recorder: StatsRecorder) {
+  constructor(clock: Clock, recorder: StatsRecorder, getLeader: () => LeaderHint | undefined) {
     this.#clock = clock;
     this.#recorder = recorder;
+    this.#getLeader = getLeader;
     this.#commands = new Waiters(clock);
     this.#reads = new Waiters(clock);
     this.#membershipChanges = new Waiters(clock);
@@ -72,11 +74,12 @@ export class PendingRequests {
   /** Settles a request with the outcome that the core reports. A committed command waits until it is applied. */
   settle(outcome: Outcome): void {
     if ('reason' in outcome && outcome.reason === 'too-many') this.#recorder.recordOverloadRejection();
+    const leader = 'reason' in outcome ? this.#getLeader() : undefined;
     switch (outcome.type) {
       case 'committed':
         return this.#onCommitted(outcome.proposalId, outcome.index);
       case 'rejected':
-        return this.#commands.reject(outcome.proposalId, createRejectionError(outcome.reason));
+        return this.#commands.reject(outcome.proposalId, createRejectionError(outcome.reason, leader));
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
@@ -85,11 +88,11 @@ export class PendingRequests {
       case 'readReady':
         return this.#reads.resolve(outcome.readId, outcome.readIndex);
       case 'readRejected':
-        return this.#reads.reject(outcome.readId, createRejectionError(outcome.reason));
+        return this.#reads.reject(outcome.readId, createRejectionError(outcome.reason, leader));
       case 'changed':
         return this.#membershipChanges.resolve(outcome.changeId, { index: outcome.index });
       case 'changeRejected':
-        return this.#membershipChanges.reject(outcome.changeId, createChangeRejectionError(outcome));
+        return this.#membershipChanges.reject(outcome.changeId, createChangeRejectionError(outcome, leader));
       case 'changeUnknown':
         return this.#membershipChanges.reject(
           outcome.changeId,
@@ -98,7 +101,7 @@ export class PendingRequests {
       case 'transferred':
         return this.#transfers.resolve(outcome.transferId, { leaderId: outcome.leaderId });
       case 'transferRejected':
-        return this.#transfers.reject(outcome.transferId, createTransferRejectionError(outcome.reason));
+        return this.#transfers.reject(outcome.transferId, createTransferRejectionError(outcome.reason, leader));
       default:
         return assertNever(outcome, 'outcome');
     }

@@ -1,15 +1,24 @@
 // Converts the core's reasons for rejecting a request into errors for clients.
 
-import { RaftError } from '../../lib/errors.ts';
+import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ChangeRefusal, RejectReason, TransferRejectReason } from '../core/effects.ts';
+import type { CoreState } from '../core/state.ts';
+import { listAllMembers } from '../model/configuration.ts';
+
+export function getLeaderHint(core: CoreState): LeaderHint | undefined {
+  if (core.leaderId === null) return undefined;
+  const url = listAllMembers(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
+  return { id: core.leaderId, ...(url === null ? {} : { url }) };
+}
 
 /** Creates the error for a command or read that was definitely not executed. */
-export function createRejectionError(reason: RejectReason): RaftError {
+export function createRejectionError(reason: RejectReason, leader?: LeaderHint): RaftError {
   switch (reason) {
     case 'not-leader':
       return new RaftError('not-leader', 'This node is not the leader. The request was not processed.', {
         suggestions: ['raft leader show   # shows where to send it'],
+        ...(leader && { leader }),
       });
     case 'overwritten':
       return new RaftError('no-leader', 'The leader changed before the command was committed, so it was not applied.', {
@@ -33,10 +42,10 @@ export function createRejectionError(reason: RejectReason): RaftError {
   }
 }
 
-export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
+export function createChangeRejectionError(refusal: ChangeRefusal, leader?: LeaderHint): RaftError {
   switch (refusal.reason) {
     case 'not-leader':
-      return createRejectionError('not-leader');
+      return createRejectionError('not-leader', leader);
     case 'change-in-progress':
       return new RaftError(
         'change-in-progress',
@@ -74,10 +83,10 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
   }
 }
 
-export function createTransferRejectionError(reason: TransferRejectReason): RaftError {
+export function createTransferRejectionError(reason: TransferRejectReason, leader?: LeaderHint): RaftError {
   switch (reason) {
     case 'not-leader':
-      return createRejectionError('not-leader');
+      return createRejectionError('not-leader', leader);
     case 'transfer-in-progress':
       return new RaftError('change-in-progress', 'A leadership transfer is already in progress.', {
         suggestions: ['raft leader show'],

@@ -29,14 +29,10 @@ import { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
 import { FreeSpace, Snapshotter } from './maintenance/snapshotter.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
+import { getLeaderHint } from './rejection-errors.ts';
 import type { ServerOptions } from './server-options.ts';
 import { SharedReads } from './shared-reads.ts';
-import {
-  buildServerStatus,
-  describeCoreEvent,
-  describeOutdatedData,
-  getLeaderHint,
-} from './telemetry/server-status.ts';
+import { buildServerStatus, describeCoreEvent, describeOutdatedData } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 import { toWaitLimits } from './waiting.ts';
@@ -86,7 +82,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const startPosition = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder }, this);
     const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition }, this);
-    const pending = new PendingRequests(clock, recorder);
+    const pending = new PendingRequests(clock, recorder, () => getLeaderHint(core));
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
     const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });

@@ -5,10 +5,12 @@ import { PendingRequests } from '../../../src/raft/runtime/pending-requests.ts';
 import { StatsRecorder } from '../../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 
+const LEADER = { id: '2', url: 'http://127.0.0.1:7601' };
+
 /** A client that waits for one command, which was proposed. */
 function proposed() {
   const clock = new SimClock();
-  const pending = new PendingRequests(clock, new StatsRecorder(clock, () => null));
+  const pending = new PendingRequests(clock, new StatsRecorder(clock, () => null), () => LEADER);
   const client = new AbortController();
   let proposalId = 0;
   const answer = pending.trackCommand({ timeoutMs: 1_000, signal: client.signal }, (id) => {
@@ -55,7 +57,7 @@ it('a command is answered with what the machine said to its own entry', async ()
 
 it('a request that comes after the node has stopped, or its client has gone, is not begun', async () => {
   const clock = new SimClock();
-  const pending = new PendingRequests(clock, new StatsRecorder(clock, () => null));
+  const pending = new PendingRequests(clock, new StatsRecorder(clock, () => null), () => LEADER);
   const begin = () => expect.unreachable('begun');
   const gone = AbortSignal.abort();
   await expect(pending.trackMembershipChange({ timeoutMs: 1_000, signal: gone }, begin)).rejects.toMatchObject({
@@ -65,4 +67,18 @@ it('a request that comes after the node has stopped, or its client has gone, is 
   await expect(pending.trackMembershipChange({ timeoutMs: 1_000, signal: undefined }, begin)).rejects.toMatchObject({
     code: 'stopping',
   });
+});
+
+it('names the new leader when it rejects a request with not-leader', async () => {
+  const { pending, proposalId, answer } = proposed();
+  const limits = { timeoutMs: 1_000, signal: undefined };
+  const reason = 'not-leader';
+  pending.settle({ type: 'rejected', proposalId, reason });
+  const results = await Promise.allSettled([
+    answer,
+    pending.trackRead(limits, (readId) => pending.settle({ type: 'readRejected', readId, reason })),
+    pending.trackMembershipChange(limits, (changeId) => pending.settle({ type: 'changeRejected', changeId, reason })),
+    pending.trackTransfer(limits, (transferId) => pending.settle({ type: 'transferRejected', transferId, reason })),
+  ]);
+  for (const result of results) expect(result).toMatchObject({ reason: { code: reason, leader: LEADER } });
 });

@@ -38,7 +38,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     onSnapshotRestored: unused,
     onFailure: unused,
   };
-  const pending = new PendingRequests(clock, recorder);
+  const pending = new PendingRequests(clock, recorder, () => undefined);
   const effects = {
     send: unused,
     onCommitted: unused,

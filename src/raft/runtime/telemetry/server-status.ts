@@ -1,6 +1,5 @@
 // Turns the state of the Raft core into the status for clients, the progress for peers, and log lines.
 
-import type { LeaderHint } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
 import { getLatestConfiguration, isConfigurationCommitted, listKnownMembers } from '../../core/configuration-log.ts';
@@ -21,6 +20,7 @@ import type {
 } from '../../service.ts';
 import type { Applier } from '../applier.ts';
 import { findKnownIncarnation } from '../membership.ts';
+import { getLeaderHint } from '../rejection-errors.ts';
 
 export function buildServerStatus(server: {
   readonly name: string;
@@ -54,12 +54,6 @@ export function buildServerStatus(server: {
     ),
     configuration: buildConfigurationStatus(core),
   };
-}
-
-export function getLeaderHint(core: CoreState): LeaderHint | undefined {
-  if (core.leaderId === null) return undefined;
-  const url = listAllMembers(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
-  return { id: core.leaderId, ...(url === null ? {} : { url }) };
 }
 
 function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: string | null): ServiceMember {
