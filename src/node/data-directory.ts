@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError, toRaftError } from '../lib/errors.ts';
+import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import { findLogOwner } from '../raft/defined/protocol.ts';
@@ -17,7 +18,7 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import { decodePayload } from '../raft/model/entry.ts';
 import type { OpenedStore } from '../raft/ports.ts';
 import type { Disk } from '../raft/storage/disk.ts';
-import { NODE_FILE } from '../raft/storage/layout.ts';
+import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../raft/storage/layout.ts';
 import type { HeldLock } from '../raft/storage/lock.ts';
 import { NodeDisk } from '../raft/storage/node-disk.ts';
 import { openStorage } from '../raft/storage/open-storage.ts';
@@ -87,6 +88,13 @@ export async function openDataDirectory(
     url: peer.url === IN_PROCESS_URL ? undefined : peer.url,
   }));
   return { ...opened, self: identity, members: storedMembers };
+}
+
+/** True for a missing directory too, but not for one that cannot be read. */
+export function hasNoNodeFiles(dataDir: string): Promise<boolean> {
+  const isNodeFile = (name: string) => name === LOG_DIRECTORY || name === STATE_FILE || name === NODE_FILE;
+  const isMissing = (error: unknown) => getSystemErrorCode(error) === 'ENOENT';
+  return readdir(dataDir).then((names) => !names.some(isNodeFile), isMissing);
 }
 
 /** Reads the identity from a data directory. Returns undefined if `node.json` is missing or damaged. */

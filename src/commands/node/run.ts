@@ -9,7 +9,7 @@ import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '.
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { fillPlaceholders, parseHostIdentity } from '../../cli/node/host-identity.ts';
-import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
+import { suggestJoinCommand, suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
 import { hasFlag, listUnknownVariables, nameVariables, readVariables } from '../../cli/node/variables.ts';
 import {
@@ -27,7 +27,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import type { Seeds } from '../../node/auto-join/survey.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
-import { readNodeIdentity } from '../../node/data-directory.ts';
+import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
@@ -225,6 +225,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       if (!hasRequiredFlags) throw error;
       return undefined;
     });
+    if (flags.established && savedSettings === undefined && !hasRequiredFlags) await requireNodeFiles(dataDir);
     const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
     const settings = resolveSettings(flagSettings, savedSettings, dataDir);
     const plaintextWarning = checkTlsMismatch({
@@ -299,6 +300,15 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor exited'));
     });
   }
+}
+
+/** Reports lost data before any missing flag, which would make the node look new. */
+async function requireNodeFiles(dataDir: string): Promise<void> {
+  if (!(await hasNoNodeFiles(dataDir))) return;
+  const rejoin = `If the data is lost, run raft config remove ID on another node. Then: ${suggestJoinCommand(undefined, dataDir)}`;
+  throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
+    suggestions: ['Check that this is the right directory, and that its disk is mounted.', rejoin],
+  });
 }
 
 /** Imports the node lazily, because it is slow to load. */

@@ -1,15 +1,13 @@
-import { readdir } from 'node:fs/promises';
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { NodeDisk } from '../../raft/storage/node-disk.ts';
 import { readLastMembers } from '../../raft/storage/scan-log.ts';
-import { readNodeIdentity } from '../data-directory.ts';
+import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
 
@@ -101,11 +99,6 @@ async function requireMembership(
     throw new RaftError('configuration', 'The other nodes belong to another cluster.');
   if (member === undefined && self.join === undefined)
     throw new RaftError('removed', 'This node was removed from the cluster.');
-}
-
-async function hasNoNodeFiles(dataDir: string): Promise<boolean> {
-  const names = await readdir(dataDir);
-  return !names.some((name) => name === LOG_DIRECTORY || name === STATE_FILE || name === NODE_FILE);
 }
 
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */

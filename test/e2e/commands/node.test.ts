@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jsonLines, raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
@@ -68,4 +69,12 @@ describe('a cluster of one node', () => {
       });
     }
   });
+});
+
+it('reports lost data under --established before it asks for an id', async () => {
+  const dataDir = join(directory.path, 'unmounted');
+  const result = await raft(['node', 'run', '--established', '--data-dir', dataDir]);
+
+  expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining(`${dataDir} is empty or missing`) });
+  expect(existsSync(dataDir)).toBe(false);
 });
