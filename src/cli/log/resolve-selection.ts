@@ -37,6 +37,19 @@ export async function resolveSelection(
   return estimatedSelection;
 }
 
+/** Tells the user if the time range has met entries without a timestamp. Call it after reading the log. */
+export function noteUntimedEntries({ untimed: { leftOut, inherited } }: Selection, note: (text: string) => void): void {
+  // Entry 1 alone is not worth a note: hashicorp/raft gives its first configuration no timestamp.
+  if (leftOut !== undefined && leftOut.last > 1n)
+    note(
+      `No entry from index ${leftOut.first} to ${leftOut.last} has a timestamp, so --since and --until skip them. Use --from and --to.`,
+    );
+  if (inherited !== undefined)
+    note(
+      `Commands from index ${inherited.first} to ${inherited.last} that have no timestamp were filtered by the time of an earlier entry.`,
+    );
+}
+
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */
 function describeEstimatedTimeRange({ from, to, earlierHintAtMs, laterHintAtMs }: TimedIndexRange): string {
   // Times are displayed truncated to seconds, so add 999 ms to round the upper bound up.

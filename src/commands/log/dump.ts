@@ -3,7 +3,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
-import { resolveSelection } from '../../cli/log/resolve-selection.ts';
+import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
@@ -41,5 +41,6 @@ node.`;
       await this.writeJson(row);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
+    noteUntimedEntries(selection, this.note);
   }
 }

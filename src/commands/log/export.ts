@@ -9,7 +9,7 @@ import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
-import { resolveSelection } from '../../cli/log/resolve-selection.ts';
+import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
@@ -92,6 +92,7 @@ pass a data directory or --committed.`;
       else await this.#writeOutput(exportAsText(location, format, counters, options), outputPath);
     });
     this.#reportCounts(location, counters);
+    noteUntimedEntries(selection, this.note);
     this.warnIfSecretsShown(flags, masker);
   }
 

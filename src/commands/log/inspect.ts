@@ -11,7 +11,7 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
-import { resolveSelection } from '../../cli/log/resolve-selection.ts';
+import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import {
@@ -19,6 +19,7 @@ import {
   inspectLog,
   maskItemSecrets,
   type OutputRowOptions,
+  readSelectedItems,
   toInspectRow,
 } from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
@@ -85,6 +86,7 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const request = { location, writerStatus, machine, ...selectionOptions, name: log };
       const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
+      noteUntimedEntries(selection, this.note);
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
     }
     await loadMemberNames(location, this.#members);
@@ -92,6 +94,9 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {
+      // Following never finishes, so the existing entries are checked for timestamps first.
+      if (selection.hasTimeRange) for await (const _ of readSelectedItems(location, { writerStatus, selection }));
+      noteUntimedEntries(selection, this.note);
       const selector = new Selector(selection, location, { isFollowing: true });
       return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
     }
@@ -100,6 +105,7 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
     for await (const row of inspectLog(location, options)) await this.#printRow(row, location);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
+    noteUntimedEntries(selection, this.note);
   }
 
   /** `--json` keeps the raw preview and its default limit: `raft log dump` is for full entries. */

@@ -6,7 +6,7 @@ import { chooseLog } from '../../cli/log/choose-log.ts';
 import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
-import { resolveSelection } from '../../cli/log/resolve-selection.ts';
+import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
@@ -96,5 +96,6 @@ backup, counts rows by type or key prefix.`;
       const statsText = renderLogStats(stats, process.stdout.columns);
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
     });
+    noteUntimedEntries(selection, this.note);
   }
 }

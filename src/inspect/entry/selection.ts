@@ -9,7 +9,7 @@ import type { TimeHint } from '../systems/foreign-replay.ts';
 import { listSearchableTexts } from './entry-summary.ts';
 import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
-import { decodeEntryPayload, getPayloadTimeMs } from './payload.ts';
+import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
 export interface SelectionRequest {
@@ -69,6 +69,8 @@ export class Selection {
   readonly #estimatedTimes: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
   readonly indexesInTimeRange: TimedIndexRange | undefined;
+  /** Where the time range has met entries without a timestamp: those it left out, and commands that inherited one. */
+  readonly untimed: Partial<Record<'leftOut' | 'inherited', { readonly first: bigint; readonly last: bigint }>> = {};
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
@@ -128,6 +130,13 @@ export class Selection {
     return index >= from && (to === undefined || index <= to);
   }
 
+  recordUntimed(entry: LogEntry, inheritedTimeMs: number | undefined): void {
+    if (!this.hasTimeRange || this.#estimatedTimes !== undefined) return;
+    const outcome = inheritedTimeMs === undefined ? 'leftOut' : 'inherited';
+    if (outcome === 'leftOut' || getPayloadKind(decodeEntryPayload(entry)) === 'command')
+      this.untimed[outcome] = { first: this.untimed[outcome]?.first ?? entry.index, last: entry.index };
+  }
+
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
@@ -171,11 +180,13 @@ export class Selector {
   evaluate(item: LogItem): SelectorDecision {
     const { fromIndex, toIndex, hasTimeRange } = this.#selection;
     // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
-    if (hasTimeRange && item.type === 'entry')
-      this.#timeMs = getPayloadTimeMs(decodeEntryPayload(item.frame)) ?? this.#timeMs;
+    const timeMs = hasTimeRange && item.type === 'entry' ? getPayloadTimeMs(decodeEntryPayload(item.frame)) : undefined;
+    this.#timeMs = timeMs ?? this.#timeMs;
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
     if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
     const isInRange = this.#currentIndex >= fromIndex;
+    if (isInRange && item.type === 'entry' && timeMs === undefined)
+      this.#selection.recordUntimed(item.frame, this.#timeMs);
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
     const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
     return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };

@@ -1,0 +1,35 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { entriesOf, NOOP } from '../../inspect/entries.ts';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
+
+const SINCE = ['--since', '2020-01-01T00:00:00Z'];
+
+it.each(['inspect', 'dump', 'export', 'stats'])('%s says that a log of Consul 1.7 has no times', async (command) => {
+  expect(await raft(['log', command, fixturePath('consul'), ...SINCE])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('No entry from index 66 to 101 has a timestamp'),
+  });
+});
+
+it('names the parts of a log that have no times, within the range of indexes', async () => {
+  const log = join(temporaryDirectory(), 'upgraded.log');
+  const contents = ['put a 1', 'put a 2', NOOP, 'put a 3', 'put a 4', { voters: ['1'] }];
+  writeFileSync(log, encodeFrames(entriesOf(contents.map((content) => [1, content]))));
+  const [all, timed, following] = await Promise.all([
+    raft(['log', 'dump', log, ...SINCE]),
+    raft(['log', 'dump', log, ...SINCE, '--from', '3', '--to', '3']),
+    raft(['log', 'inspect', log, ...SINCE, '--follow', '--to', '3']),
+  ]);
+  expect(all.stderr).toMatch(/^No entry from index 1 to 2 has a timestamp.*\nCommands from index 4 to 5 that have no/);
+  expect(timed.stderr).toBe('');
+  expect(following.stderr).toContain('No entry from index 1 to 2 has a timestamp');
+});
+
+it('does not mention the first configuration of Nomad, which never has a time', async () => {
+  expect((await raft(['log', 'inspect', fixturePath('nomad-server'), ...SINCE])).stderr).toBe('');
+});
