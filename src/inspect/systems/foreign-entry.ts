@@ -81,6 +81,8 @@ interface NomadDetails {
   readonly messageType: string;
   /** The jobs that the message is about, with their namespaces. The children of a job count as one. */
   readonly jobs: readonly string[];
+  /** The jobs that the message registers, reverts, stops or purges. `--where` treats them as keys. */
+  readonly jobChanges: readonly RequestedChange[];
   /** The secret of the sender's token. Never show it. */
   readonly authToken: string;
   /** Formats the entire message, which `description` only summarizes. */

@@ -7,7 +7,7 @@ import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getEntryFeatureLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
-import type { LogEntry, RequestedChange } from '../../systems/foreign-entry.ts';
+import { type LogEntry, qualifyKey, type RequestedChange } from '../../systems/foreign-entry.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -55,17 +55,16 @@ export class EntryVariables {
 
   /**
    * Returns one set of variables for each key that an entry changes. A range delete does not list its keys, so it
-   * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. For a native
-   * transaction, the variables of the entry as a whole come first.
+   * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. Nomad's keys
+   * also match as NAMESPACE/KEY. For a native transaction, the variables of the entry as a whole come first.
    */
   static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryVariables[] {
     const wholeEntryValues = new EntryVariables(entry);
-    const changes = (
-      entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand())
-    ).flatMap((change) => [
-      change,
-      ...candidateKeys.filter((key) => change.isInDeletedRange?.(key)).map((key) => ({ ...change, key })),
-    ]);
+    const keyChanges = entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand());
+    const changes = keyChanges.concat(entry.foreign?.payload.nomad?.jobChanges ?? []).flatMap((change) => {
+      const otherKeys = candidateKeys.filter((key) => change.isInDeletedRange?.(key) ?? key === qualifyKey(change));
+      return [change, ...otherKeys.map((key) => ({ ...change, key }))];
+    });
     const changeValues = changes.map((change) => new EntryVariables(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];
   }

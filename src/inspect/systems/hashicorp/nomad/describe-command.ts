@@ -12,9 +12,12 @@ export interface NomadRequest {
   readonly fields: MsgpackMap;
 }
 
-export const REGISTER_JOB_TYPE = 4;
+const REGISTER_JOB_TYPE = 4;
 const DEREGISTER_JOB_TYPE = 5;
 const DEREGISTER_JOBS_TYPE = 26;
+
+/** The message types of deployment status and health. They contain a job if a failed deployment reverts it. */
+const AUTO_REVERT_TYPES: ReadonlySet<number> = new Set([14, 16]);
 
 /** Each of Nomad's messages has one of these fields. `Datacenter` would not do, because Consul's have it too. */
 const IDENTIFYING_FIELDS = [
@@ -47,6 +50,7 @@ export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefi
   const nomad = {
     messageType,
     jobs: [...new Set(jobs.map((job) => job.replace(/\/(dispatch|periodic)-\d.*/, '/$1-*')))],
+    jobChanges: listJobChanges(request),
     authToken: getTextField(fields, 'AuthToken'),
     formatMessage: () => summarizeMessage('Nomad', messageType, { fields, changes }).description,
   };
@@ -92,6 +96,17 @@ function listJobs(request: NomadRequest): readonly string[] {
     ...referrers.map((object) => getNamespacedKey(object, 'JobID')),
   ];
   return [...new Set(jobs.map(qualifyKey))];
+}
+
+function listJobChanges(request: NomadRequest): readonly RequestedChange[] {
+  const { job, op } = findRegisteredJob(request);
+  if (job !== undefined) return [{ op, value: '', ...getNamespacedKey(job) }];
+  return listStoppedJobs(request).map(({ isPurge, ...id }) => ({ op: isPurge ? 'purge' : 'stop', value: '', ...id }));
+}
+
+export function findRegisteredJob({ type, fields }: NomadRequest) {
+  const job = type === REGISTER_JOB_TYPE || AUTO_REVERT_TYPES.has(type) ? getMapField(fields, 'Job') : undefined;
+  return { job, op: type === REGISTER_JOB_TYPE ? 'register' : 'revert' } as const;
 }
 
 export function getNamespacedKey(fields: MsgpackMap, idField = 'ID'): NamespacedKey {

@@ -3,12 +3,9 @@ import type { MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import type { StateObject } from '../../../replay/key-state.ts';
 import { type NamespacedKey, qualifyKey } from '../../foreign-entry.ts';
 import { type ForeignChange, type ForeignReplayOptions, isValueNeeded } from '../../foreign-replay.ts';
-import { getMapField, getUint64Field } from '../message.ts';
-import { getNamespacedKey, listStoppedJobs, type NomadRequest, REGISTER_JOB_TYPE } from './describe-command.ts';
+import { getUint64Field } from '../message.ts';
+import { findRegisteredJob, getNamespacedKey, listStoppedJobs, type NomadRequest } from './describe-command.ts';
 import { type JobFields, listJobFields, renderJobDiff } from './job-diff.ts';
-
-/** The message types of deployment status and health. They contain a job if a failed deployment reverts it. */
-const AUTO_REVERT_TYPES: ReadonlySet<number> = new Set([14, 16]);
 
 /** The flags of `nomad job run` that keep values of the previous version, and the paths of those values. */
 const PRESERVED_PATHS = { PreserveCounts: /^TaskGroups\[[^\]]*\]\.Count$/, PreserveResources: /\]\.Resources\./ };
@@ -32,10 +29,9 @@ export class JobReplay {
   }
 
   apply(request: NomadRequest): readonly ForeignChange[] {
-    const { type, fields } = request;
-    const job = getMapField(fields, 'Job');
-    if (job !== undefined && (type === REGISTER_JOB_TYPE || AUTO_REVERT_TYPES.has(type)))
-      return this.#register(job, fields, type === REGISTER_JOB_TYPE ? 'registered' : 'reverted by a failed deployment');
+    const { job, op } = findRegisteredJob(request);
+    if (job !== undefined)
+      return this.#register(job, request.fields, op === 'register' ? 'registered' : 'reverted by a failed deployment');
     return listStoppedJobs(request).flatMap(({ isPurge, ...id }) => {
       const before = this.#find(id);
       if (before === null) return [];
