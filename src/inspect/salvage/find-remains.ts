@@ -1,7 +1,7 @@
 // Finds the files of etcd in what the user names. It does not go by their first bytes, which may be lost.
 
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -33,7 +33,8 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
   if (!stats.isDirectory()) return { databases: log ? [] : [await requireDatabase(path, name)], log };
   const databases: SourceFile[] = [];
-  for (const directory of SNAP_DIRECTORIES.map((each) => join(path, each))) {
+  const snapDirectories = log && basename(resolve(path)) === 'wal' ? ['../snap', '.'] : SNAP_DIRECTORIES;
+  for (const directory of snapDirectories.map((each) => join(path, each))) {
     const names = (await listDirectory(directory)).filter((each) => DATABASE_NAME_PATTERN.test(each));
     for (const each of names.sort((a, b) => a.length - b.length))
       databases.push({ path: join(directory, each), name: join(directory, each), isLog: false });
