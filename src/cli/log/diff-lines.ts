@@ -22,6 +22,7 @@ export function renderDiffEntry({ index, versions, ended, unreadable, isConflict
 
 export function renderDiffSummary(summary: DiffSummary): string {
   const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
+  if (logs.length === 1) return logs.map(describeLog).join('');
   const rangeLabels = ranges.map(formatIndexRange);
   const width = Math.max(...rangeLabels.map(({ length }) => length));
   return [

@@ -9,11 +9,13 @@ import { throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.t
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
+import { suggestRestore } from '../../inspect/source/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { listBackup } from '../../operate/backup/directory.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
@@ -88,9 +90,8 @@ export async function findNativeLog(
   note: (text: string) => void,
 ): Promise<ResolvedLog> {
   const log = await findLog(name, clusterDir, note);
-  const { system } = createLogSource(log.location);
-  if (system === 'raft') return log;
-  throw new RaftError('unsupported', `${name} is a log of ${system}, which this command does not support.`, {
+  if (createLogSource(log.location).system === 'raft') return log;
+  throw new RaftError('unsupported', `${name} is from another system. This command supports only raft's own logs.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(name)}   # shows what to do about damage`,
       `raft log inspect ${quoteShellArg(name)}`,
@@ -107,6 +108,10 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     const { code, message } = toRaftError(error);
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
+    if ((await listBackup(path).catch(() => undefined))?.incarnations.length)
+      throw new RaftError(code, `${path} is a backup directory, not a log.`, {
+        suggestions: [`raft backup verify ${quoteShellArg(path)}`, suggestRestore(path)],
+      });
     const isCluster = isClusterDirectory(path);
     const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];
     const [firstNodeName] = nodeNames;
@@ -145,7 +150,7 @@ function isCertainlyAbsent(path: string): boolean {
   }
 }
 
-async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
+export async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
   const cluster = await findLocalCluster(clusterDir);
   if (cluster === undefined) return name;

@@ -5,10 +5,10 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { listLogs } from '../../cli/log/choose-log.ts';
+import { chooseLog, listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-import { findLocalCluster } from '../../cli/log/find-log.ts';
+import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -47,6 +47,7 @@ The exit code is 3 if there are differences.`;
 
   static override usage = [
     'log diff [LOGS...] [--entries]',
+    'log diff --alone DIR',
     'log diff --keys A B [--prefix PREFIX] [--backup FILE...]',
   ];
 
@@ -66,7 +67,8 @@ The exit code is 3 if there are differences.`;
 
   static override flags = {
     entries: Flags.boolean({ description: 'Show every entry from the first difference onward.' }),
-    keys: Flags.boolean({ description: 'Compare the keys of two states instead.', exclusive: ['entries'] }),
+    keys: Flags.boolean({ description: 'Compare the keys of two states instead.', exclusive: ['entries', 'alone'] }),
+    alone: Flags.boolean({ description: 'Show how to recover the cluster from the data of a single member.' }),
     prefix: Flags.string({
       description: 'Compare only keys with this prefix.',
       helpValue: 'PREFIX',
@@ -82,12 +84,16 @@ The exit code is 3 if there are differences.`;
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogDiff);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
-    const names = argv.length > 1 ? argv.map(String) : await listLogs(args.logs, flags.dir);
+    const given = argv.length > 1 ? argv.map(String) : [args.logs];
+    const names = (await Promise.all(given.map((name) => listLogs(name, flags.dir)))).flat();
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
-    if (names.length < 2 || names.length > MEMBERS_MAX) {
+    if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
+    if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
       const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
-      const example = nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`;
-      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, [example]);
+      const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
+      if (names.length === 1)
+        examples.push(`raft log diff --alone ${quoteShellArg(names.join())}   # if no other member is left`);
+      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
     }
     if (new Set(names).size < names.length)
       throw createUsageError('The same log was given twice.', ['Name each log once.']);
@@ -115,7 +121,8 @@ The exit code is 3 if there are differences.`;
   }
 
   async #compareKeys(names: readonly string[], flags: KeysFlags): Promise<void> {
-    const findLog = async (name: string) => (await this.requirePast(name, flags)).location;
+    const request = { command: 'raft log diff --keys', flags, note: this.note };
+    const findLog = async (name: string) => (await this.requirePast(await chooseLog(name, request), flags)).location;
     const states = await openComparedStates(names, findLog, this.note);
     const masker = this.createMasker(flags);
     const counts = { added: 0, removed: 0, changed: 0, rewritten: 0 };
@@ -194,7 +201,7 @@ The exit code is 3 if there are differences.`;
       } catch (error) {
         const failure = toRaftError(error);
         const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
-        if (!hasNoLog || !isDirectory(name)) throw error;
+        if (!hasNoLog || !isDirectory(await resolveLogPath(name, dir))) throw error;
         failures.set(name, failure);
       }
     }

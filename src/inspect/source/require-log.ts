@@ -3,6 +3,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createLogSource } from './create-source.ts';
 import { checkStateFile, readStateFileKeys } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
+import { verifyLoneSnapshot } from './snapshot-file.ts';
 
 /** Throws `damaged` if `location` is a file without any valid entry: the user probably gave the wrong file. */
 export async function throwIfNotALog(location: LogLocation): Promise<void> {
@@ -10,10 +11,18 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
   for await (const { item } of createLogSource(location).read({ marksOverwritten: false })) {
     if (item.type === 'entry' || item.problem.kind !== 'not-a-log') return;
     await throwIfStateFile(location.path);
+    if ((await verifyLoneSnapshot(location.segments[0].path).catch(() => undefined)) !== undefined)
+      throw new RaftError('damaged', `${location.path} is a snapshot, not a log.`, {
+        suggestions: [suggestRestore(location.path)],
+      });
     throw new RaftError('damaged', `${location.path} is not a Raft log: ${item.problem.detail}.`, {
       suggestions: ['Use a log file, or the data directory of a node.'],
     });
   }
+}
+
+export function suggestRestore(path: string): string {
+  return `To read its keys, restore it: raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output DIR`;
 }
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
