@@ -32,7 +32,7 @@ INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
   log blame KEY               Show how a key changed, and when
   log state                   Show keys and values as of an index or a time
   log stats                   Show what takes up space, and the busiest keys
-  log diff                    Compare members' logs, or two backups by key
+  log diff                    Compare members' logs, or their keys
   log bisect                  Find the entry that made a condition true
 
 RESCUE ETCD
