@@ -29,9 +29,10 @@ export class LockCommand extends BaseCommand {
 if the lock is not acquired in time, and 75 if it is lost. To limit the wait, use --wait; --timeout applies only to
 individual requests to the cluster.
 
-Sets RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that increases with each holder. If raft lock
-cannot renew the lock or is killed, the command and its children get SIGTERM, then SIGKILL before the lock can expire.
-They are also stopped if a renewal shows that the lock is already lost.`;
+Sets RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN in the command's environment. RAFT_LOCK_TOKEN is a fencing token
+that increases with each holder. If raft lock cannot renew the lock or is killed, the command and its children get
+SIGTERM, then SIGKILL before the lock can expire. They are also stopped if a renewal shows that the lock is already
+lost.`;
 
   static override usage = [
     'lock NAME [--try | --wait TIME] [--slots N | --at-most-every TIME] [--ttl TIME] -- COMMAND...',

@@ -20,9 +20,9 @@ export class Status extends BaseCommand {
     prose`Queries each node directly, so it works without a leader. Lag is the number of log entries that a node is
 behind the leader. The exit code is 69 if no leader has a quorum. For a live view with more detail, use raft top.
 
-For etcd, --endpoints, --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER is ignored. All requests
-are read-only, except the login with --user. In a terminal, the command detects etcd on this host if it finds no other
-cluster.
+For etcd, --endpoints (an alias of --server), --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER is
+ignored. All requests are read-only, except the login with --user. In a terminal, the command detects etcd on this host
+if it finds no other cluster.
 
 If all members are down, pass their data directories, or copies of them, to see which one to recover from.`;
 

@@ -8,7 +8,7 @@ export class ConfigRemove extends MembershipCommand {
   static override summary = 'Remove members from a cluster.';
 
   static override description =
-    prose`A removed node keeps its data and exits, unless it runs with --auto-join. A removed leader hands over
+    prose`A removed node keeps its data. It exits, unless it runs with --auto-join. A removed leader hands over
 leadership once the change is committed. Members that are down can be removed, too.`;
 
   static override examples = [

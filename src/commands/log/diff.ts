@@ -40,10 +40,10 @@ Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they
 different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
 nothing to compare, as with two older segments that do not overlap. Safe to run on live nodes.
 
-With --keys, lists the keys that differ between two members, points in time, or backups of etcd, Consul, Nomad or Vault.
-To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise, members of the same raft cluster are
-compared at their newest common committed index, and members of the same etcd cluster at their newest common revision.
-The exit code is 3 if there are differences.`;
+With --keys, lists the keys that differ between two members or two points in time. Either side can also be a backup of
+etcd, Consul, Nomad or Vault. To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise,
+members of the same raft cluster are compared at their newest common committed index, and members of the same etcd
+cluster at their newest common revision. The exit code is 3 if there are differences.`;
 
   static override usage = [
     'log diff [LOGS...] [--entries]',
@@ -62,7 +62,9 @@ The exit code is 3 if there are differences.`;
   static override strict = false;
 
   static override args = {
-    logs: optionalArgument('Two or more logs or local nodes, or a cluster directory. Default: all local nodes.'),
+    logs: optionalArgument(
+      'Two or more logs or local nodes, or a cluster directory. With --alone, one data directory. Default: all local nodes.',
+    ),
   };
 
   static override flags = {

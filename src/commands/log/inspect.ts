@@ -53,7 +53,7 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
     follow: Flags.boolean({
       char: 'f',
       description:
-        'Keep printing new entries until you press Ctrl-C. Also stops at the --to index, unless the log is stored in .wal files.',
+        'Keep printing new entries until you press Ctrl-C. With --to, stop at that index, unless the log is stored in .wal files.',
     }),
     ...replayMachineFlag,
     ...backupFlag,

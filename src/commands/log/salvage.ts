@@ -21,7 +21,7 @@ export class LogSalvage extends BaseCommand {
     prose`Reads whatever is left of the database, the log and any backups, and writes a file that etcdutl snapshot
 restore accepts. Data from several members fills more gaps. A report, OUTPUT.report.ndjson, lists each uncertain key and
 the reason; --json also prints it. The input is never modified. If a healthy member is left, recover from that instead;
-raft log verify shows how.`;
+to see how, run raft log verify on the damaged member.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --output rescued.db',

@@ -7,8 +7,8 @@ export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
 
   static override description =
-    prose`Until you run this, you can roll back to the old version. Afterwards, older versions cannot read the data. The
-exit code is 78 if there are features to enable and a member is not running the new version.`;
+    prose`Until you run this, you can roll back to the old version. Once new features are enabled, older versions cannot
+read the data. The exit code is 78 if there are features to enable and a member is not running the new version.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
