@@ -2,60 +2,89 @@
 // Nomad's gossip file pairs each address with a name, but servers can reuse an address, and the file can lack some.
 
 import { dirname, join } from 'node:path';
-import { isMsgpackMap } from '../../../logfmt/containers/msgpack.ts';
+import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
+import { decodeMsgpackWithLength, isMsgpackMap, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { MemberHistory, Servers } from '../../entry/members.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import { decodeConsulRequest } from '../../systems/hashicorp/consul/describe-command.ts';
-import { getMapField, getTextField } from '../../systems/hashicorp/message.ts';
+import { getMapField, getTextField, type MsgpackCommand } from '../../systems/hashicorp/message.ts';
+import { listHashicorpSnapshots } from '../../systems/hashicorp/snapshots.ts';
 import { readText } from '../../systems/hashicorp/startup/member-files.ts';
+import type { ServerFiles } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
 
+/** The rows that begin a snapshot of Consul: virtual IPs in use and free, then registrations. */
+const LEADING_ROW_TYPES: ReadonlySet<number | undefined> = new Set([32, 33, 0]);
+
 /** Adds the changes and names of servers from an entire log of hashicorp/raft. A failed read only costs names. */
 export async function loadServerNames(log: LogLocation, members: MemberHistory, signal?: AbortSignal): Promise<void> {
-  if (log.segments[0].format?.library !== 'hashicorp/raft') return;
-  const allServers = await scanServers(log, members, signal).catch(() => []);
-  if (allServers.length > 0) await addGossipNames(log, allServers, members).catch(() => {});
+  const [{ path, format }] = log.segments;
+  if (format?.library !== 'hashicorp/raft') return;
+  const files = createServerFiles(join(dirname(path), format.system === 'raft-wal' ? '..' : '.'));
+  const scan = await scanServers(log, members, signal).catch(() => undefined);
+  if (scan?.isComplete) await addGossipNames(files, scan.allServers, members).catch(() => {});
+  else if (scan !== undefined) await addSnapshotNames(files, scan.allServers, members, signal).catch(() => {});
 }
 
-/** Returns the servers of all configurations, or none if missing entries may hide a server. */
-async function scanServers(log: LogLocation, members: MemberHistory, signal?: AbortSignal): Promise<Servers> {
+/** Returns the servers of all configurations. Unless the log is complete, missing entries may hide a server. */
+async function scanServers(log: LogLocation, members: MemberHistory, signal?: AbortSignal) {
   const allServers: Servers[number][] = [];
   let previous: Servers | undefined;
   let lastIndex = 0n;
   let isComplete = true;
   const onEntry = ({ index, command, foreign }: LogEntry) => {
-    if (index !== lastIndex + 1n) {
-      previous = undefined;
-      isComplete = false;
-    }
+    if (index !== lastIndex + 1n) [previous, isComplete] = [undefined, false];
     lastIndex = index;
     // Decoding is slow, so a word selects the entries: Consul's check of a gossip member, or a server's role.
     const bytes = Buffer.from(command.buffer, command.byteOffset, command.length);
-    if (bytes.includes('serfHealth')) addConsulName(command, members);
+    if (bytes.includes('serfHealth')) addConsulName(decodeConsulRequest(command)?.fields, members.names);
     if (!bytes.includes('Suffrage') || foreign?.payload.servers === undefined) return;
     if (previous !== undefined) members.previousServers.set(`${index} ${foreign.payload.description}`, previous);
     previous = foreign.payload.servers;
     allServers.push(...previous);
   };
   await new ForeignScan(log, { onEntry }).readAll(signal);
-  return isComplete ? allServers : [];
+  return { allServers, isComplete };
+}
+
+/** Adds the names that compaction removed from Consul's log. A removed server may be only in an older snapshot. */
+async function addSnapshotNames(files: ServerFiles, servers: Servers, { names }: MemberHistory, signal?: AbortSignal) {
+  for (const { path } of await listHashicorpSnapshots('.', files)) {
+    if (servers.every(({ id }) => names.has(id))) return;
+    const found = await files.read(`${path}/state.bin`, () => readSnapshotNames(signal));
+    for (const [id, name] of found ?? []) if (!names.has(id)) names.set(id, name);
+  }
+}
+
+/** Reads a snapshot only to the end of its registrations. After a header, each row is a type byte and its fields. */
+function* readSnapshotNames(signal?: AbortSignal): ReadSteps<ReadonlyMap<string, string>> {
+  const names = new Map<string, string>();
+  let position = measureMsgpack(yield { position: 0, length: SCAN_CHUNK_BYTES });
+  for (let rest: Uint8Array = new Uint8Array(); !signal?.aborted; ) {
+    if (1 + measureMsgpack(rest.subarray(1)) > rest.length) rest = yield { position, length: SCAN_CHUNK_BYTES };
+    const fields = decodeMsgpackWithLength(rest.subarray(1));
+    if (!LEADING_ROW_TYPES.has(rest[0]) || !isMsgpackMap(fields?.value)) break;
+    addConsulName(fields.value, names);
+    [position, rest] = [position + 1 + fields.length, rest.subarray(1 + fields.length)];
+  }
+  return names;
 }
 
 /** Consul's leader registers each gossip member with the check `serfHealth`. The last name of an ID wins. */
-function addConsulName(command: Uint8Array, members: MemberHistory): void {
-  const node = decodeConsulRequest(command)?.fields;
-  if (!isMsgpackMap(node) || getTextField(getMapField(node, 'Check') ?? new Map(), 'CheckID') !== 'serfHealth') return;
-  const [id, name] = [getTextField(node, 'ID'), getTextField(node, 'Node')];
-  if (id !== '' && name !== '') members.names.set(id, name);
+function addConsulName(node: MsgpackCommand['fields'] | undefined, names: Map<string, string>): void {
+  if (!isMsgpackMap(node)) return;
+  const [id, name, check] = [getTextField(node, 'ID'), getTextField(node, 'Node'), getMapField(node, 'Check')];
+  // The check repeats the name. That exposes a damaged name without the checksum of an entire snapshot.
+  const isMember = check && getTextField(check, 'CheckID') === 'serfHealth' && getTextField(check, 'Node') === name;
+  if (isMember && id !== '' && name !== '') names.set(id, name);
 }
 
 /** Names a server only if its host has had one ID and one name. Gossip and Raft use different ports. */
-async function addGossipNames(log: LogLocation, allServers: Servers, members: MemberHistory): Promise<void> {
-  const [{ path, format }] = log.segments;
-  const files = createServerFiles(join(dirname(path), format?.system === 'raft-wal' ? '../..' : '..'));
-  const joins = [...((await readText('serf/snapshot', files)) ?? '').matchAll(/^alive: (.+) (\S+:)\d+\n/gm)];
+async function addGossipNames(files: ServerFiles, allServers: Servers, members: MemberHistory): Promise<void> {
+  const joins = [...((await readText('../serf/snapshot', files)) ?? '').matchAll(/^alive: (.+) (\S+:)\d+\n/gm)];
   for (const [, name = '', host = ''] of joins) {
     const [id, otherId] = new Set(allServers.filter(({ address }) => address.startsWith(host)).map(({ id }) => id));
     const isOnlyName = joins.every(([, otherName, otherHost]) => otherHost !== host || otherName === name);

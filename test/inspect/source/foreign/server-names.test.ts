@@ -1,6 +1,6 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { loadMemberNames } from '../../../../src/cli/log/member-names.ts';
 import { MemberHistory } from '../../../../src/inspect/entry/members.ts';
 import { inspectLog } from '../../../../src/inspect/entry/output-rows.ts';
@@ -9,6 +9,8 @@ import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
 import type { ForeignFormat } from '../../../../src/inspect/systems/log-format.ts';
+import { SCAN_CHUNK_BYTES } from '../../../../src/lib/limits.ts';
+import { measureMsgpack } from '../../../../src/logfmt/containers/msgpack.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { collect } from '../../temp-dir.ts';
@@ -101,12 +103,18 @@ function encodeMsgpack(value: string | object): readonly number[] {
 }
 
 it.each([
-  ['a later registration renames a server', 0, { Node: 'new' }, 'new'],
-  ['an empty name is ignored', 0, { Node: '' }, 'old'],
+  ['a later registration renames a server', 0, { Node: 'new', Check: { CheckID: 'serfHealth', Node: 'new' } }, 'new'],
+  ['a name that its check contradicts is ignored', 0, { Node: 'olt' }, 'old'],
+  ['an empty name is ignored', 0, { Node: '', Check: { CheckID: 'serfHealth', Node: '' } }, 'old'],
   ['a value that mentions the check is ignored', 2, { Node: 'new', Check: {}, DirEnt: { Value: 'serfHealth' } }, 'old'],
-  ['another check is ignored', 0, { Node: 'new', Check: { CheckID: 'web', Notes: 'like serfHealth' } }, 'old'],
+  [
+    'another check is ignored',
+    0,
+    { Node: 'new', Check: { CheckID: 'web', Node: 'new', Notes: 'like serfHealth' } },
+    'old',
+  ],
 ])('in Consul, %s', async (_, type, fields, name) => {
-  const registration = { Datacenter: 'dc1', ID: 'a', Node: 'old', Check: { CheckID: 'serfHealth' } };
+  const registration = { Datacenter: 'dc1', ID: 'a', Node: 'old', Check: { CheckID: 'serfHealth', Node: 'old' } };
   const commands = [
     [0, ...encodeMsgpack(registration)],
     [type, ...encodeMsgpack({ ...registration, ...fields })],
@@ -123,6 +131,63 @@ it.each([
   const members = new MemberHistory();
   await loadServerNames({ ...location, segments: [{ ...location.segments[0], format }] }, members);
   expect([...members.names]).toEqual([['a', name]]);
+});
+
+describe('after compaction', () => {
+  beforeEach(() => unpackFixture('hashicorp-compacted.tar.br', directory));
+
+  /** Edits the `state.bin` of the older snapshot, which alone has the removed server. */
+  function editOlderSnapshot(edit: (state: Buffer) => Buffer): void {
+    const snapshots = join(directory, 'consul-compacted/raft/snapshots');
+    const path = join(snapshots, readdirSync(snapshots).sort()[0] ?? '', 'state.bin');
+    writeFileSync(path, edit(readFileSync(path)));
+  }
+
+  function insertAfterHeader(state: Buffer, rows: Buffer): Buffer {
+    const headerBytes = measureMsgpack(state);
+    return Buffer.concat([state.subarray(0, headerBytes), rows, state.subarray(headerBytes)]);
+  }
+
+  it("names Consul's servers from both snapshots", async () => {
+    expect(await describeServer('consul-compacted')).toEqual([
+      '3 voters: consul-1, consul-2, consul-3; 1 learner: consul-4',
+      'add consul-4 as a voter',
+      'remove consul-3',
+    ]);
+  });
+
+  it('finds the registrations after more than a chunk of virtual IPs', async () => {
+    const row = Buffer.from([32, ...encodeMsgpack({ Service: 'a-service-with-a-long-name', IP: '240.0.0.1' })]);
+    const rows = Buffer.alloc(Math.ceil(SCAN_CHUNK_BYTES / row.length) * row.length, row);
+    editOlderSnapshot((state) => insertAfterHeader(state, rows));
+    expect((await describeServer('consul-compacted')).at(-1)).toBe('remove consul-3');
+  });
+
+  it.each<[string, (state: Buffer) => Buffer]>([
+    ['is empty', () => Buffer.alloc(0)],
+    ['is zeroed', (state) => state.fill(0)],
+    ['ends inside the registration', (state) => state.subarray(0, state.lastIndexOf('serfHealth'))],
+    ['has it after a key', (state) => insertAfterHeader(state, Buffer.from([2, ...encodeMsgpack({ Key: 'a' })]))],
+    [
+      'has a damaged name',
+      (state) => {
+        state.write('consul-2', state.indexOf('consul-3', state.lastIndexOf('serfHealth')));
+        return state;
+      },
+    ],
+  ])('shows the address of a server if its snapshot %s', async (_, edit) => {
+    editOlderSnapshot(edit);
+    expect((await describeServer('consul-compacted')).at(-1)).toBe('remove 127.0.0.3:8300');
+  });
+
+  it('prefers the name in the newer snapshot', async () => {
+    editOlderSnapshot((state) => Buffer.from(state.toString('latin1').replaceAll('consul-1', 'former-1'), 'latin1'));
+    expect((await describeServer('consul-compacted'))[0]).toContain('consul-1, consul-2, consul-3');
+  });
+
+  it("shows the addresses of Nomad's servers, whose snapshots have no names", async () => {
+    expect((await describeServer('nomad-compacted')).at(-1)).toBe('add 127.0.0.4:4647 as a voter');
+  });
 });
 
 it('makes no pass over the log for the names in other files, or after an abort', async () => {
