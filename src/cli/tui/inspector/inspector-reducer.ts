@@ -49,6 +49,10 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
       return handleResize(state, event.size, log);
     case 'indexed':
       return handleRowsAdded({ ...state, progress: event.progress, readError: undefined }, log);
+    // A filter or a search may have passed over rows that match by name, so it starts again.
+    case 'names-loaded':
+      if (state.filter?.isStopped === false) return setFilter(state, state.filter.pattern);
+      return state.search === undefined ? state : startSearch(state, state.search);
     // A filter was set or removed. The cursor -1 makes `setCursor` treat any row as a new selection.
     case 'filter-changed':
       return setCursor({ ...state, search: undefined, listTop: 0, cursor: -1 }, event.row, log);

@@ -115,6 +115,7 @@ export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'indexed'; readonly progress: IndexerProgress | undefined }
+  | { readonly type: 'names-loaded' }
   // Background work has a message for the status line.
   | { readonly type: 'message-shown'; readonly message: string }
   | { readonly type: 'read-failed'; readonly reason: string }

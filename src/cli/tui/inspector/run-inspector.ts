@@ -132,7 +132,7 @@ class Inspector {
       areNamesPending = false;
       await loadServerNames(this.#request.location, this.#indexer.rows.members, signal);
       this.#isContentStale = true;
-      await this.#readAndDraw();
+      if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });
     };
     await keepIndexed(this.#indexer, onEvent, { signal });
   }
