@@ -48,6 +48,8 @@ export interface Problem {
   readonly length: number;
   /** The log index found or expected at this offset, if known. */
   readonly index?: bigint;
+  /** Set if the region is exactly the frame of entry `index`: its SIZE and the next valid frame agree on that. */
+  readonly isOneFrame?: true;
   readonly detail: string;
   /** Whether this problem makes a node refuse to start. */
   readonly fatal: boolean;

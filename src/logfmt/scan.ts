@@ -213,11 +213,13 @@ class LogScanner {
     // Damage at or after a torn tail is truncated with it, and so is not fatal.
     if (isTruncatable || this.#truncation !== undefined) yield* this.#planTruncation(evidence);
     this.#skipLostIndexes(evidence);
+    const isNextIndex = index !== undefined && evidence.nextIndex === index + 1n;
     this.#report({
       kind: verdict.kind,
       offset,
       length: evidence.endOffset - offset,
       ...(index === undefined || verdict.kind === 'garbage-tail' ? {} : { index }),
+      ...(isNextIndex && getDeclaredFrameEnd(evidence) === evidence.endOffset ? { isOneFrame: true } : {}),
       detail: verdict.detail,
       fatal: this.#truncation === undefined,
     });

@@ -170,6 +170,7 @@ export class LogIndexer implements Indexer {
       problem: (rawProblem) => {
         const problem = escalateTornTail(rawProblem, requiredLastIndex);
         if (this.#isPastSelection || (this.#options.writerStatus === 'running' && isUnfinishedTail(problem))) return;
+        this.rows.members.observeDamage(problem);
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
       },
     };

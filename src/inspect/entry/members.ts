@@ -1,7 +1,9 @@
 // Describes entries with members by name, and configurations by what they change.
 
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import type { Configuration, Member } from '../../raft/model/configuration.ts';
+import type { Problem } from '../../logfmt/damage.ts';
+import { type Configuration, encodeConfiguration, type Member } from '../../raft/model/configuration.ts';
 import { decodePayload, ENTRY_MARK, KIND_CONFIGURATION } from '../../raft/model/entry.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { ForeignPayload } from '../systems/foreign-entry.ts';
@@ -18,6 +20,8 @@ const UUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 interface ConfigurationChange {
   readonly index: number;
   readonly configuration: Configuration | undefined;
+  /** The length of a gap; infinite unless it is one damaged entry. */
+  readonly gapBytes?: number;
 }
 
 export type Servers = NonNullable<ForeignPayload['servers']>;
@@ -44,7 +48,16 @@ export class MemberHistory {
     // Millions of entries pass here, so one byte rules out most of them before they are decoded.
     if (bytes[start + ENTRY_MARK.length] !== KIND_CONFIGURATION) return;
     const payload = decodePayload(bytes.subarray(start, start + length));
-    if (payload.kind === 'configuration') this.#changes.push({ index, configuration: payload.configuration });
+    if (payload.kind !== 'configuration') return;
+    while (isTooShortToPrecede(this.#changes.at(-1), payload.configuration)) this.#changes.pop();
+    this.#changes.push({ index, configuration: payload.configuration });
+  }
+
+  /** Takes the damage between native entries. A damaged entry may prove too short to have been a configuration. */
+  observeDamage({ index, length, isOneFrame }: Problem): void {
+    if (isOneFrame !== true) return;
+    this.observe(Number(index), EMPTY_BYTES);
+    this.#changes.push({ index: Number(index), configuration: undefined, gapBytes: length });
   }
 
   #jumpTo(index: number): void {
@@ -53,8 +66,8 @@ export class MemberHistory {
     this.#changes = this.#changes.filter((change) => change.index < index);
     const initial = { voters: this.initialVoters, oldVoters: null, learners: [] };
     if (index === 1) this.#changes = [{ index: 0, configuration: initial }];
-    else if (index > this.#lastIndex && this.#changes.at(-1)?.configuration !== undefined)
-      this.#changes.push({ index: this.#lastIndex + 1, configuration: undefined });
+    else if (index > this.#lastIndex && this.#changes.at(-1)?.gapBytes !== Infinity)
+      this.#changes.push({ index: this.#lastIndex + 1, configuration: undefined, gapBytes: Infinity });
   }
 
   /** Finds the last change of the configuration up to and including `index`. */
@@ -69,6 +82,7 @@ export class MemberHistory {
 
   observeItem({ item }: SegmentItem): void {
     if (item.type === 'entry') this.observe(Number(item.frame.index), item.frame.command);
+    else this.observeDamage(item.problem);
   }
 
   /** Formats an entry as one line; empty if there is no more to say than its kind. */
@@ -114,6 +128,12 @@ export class MemberHistory {
     if (member === undefined || name === undefined) return description;
     return description.replace(` (${name})`, '').replace(member.id, () => name);
   }
+}
+
+/** Whether a gap cannot hold the configuration before `next`, which lists the voters that `next` starts from. */
+function isTooShortToPrecede(change: ConfigurationChange | undefined, next: Configuration): boolean {
+  const voters = (next.oldVoters ?? next.voters).map(({ id }) => ({ id, url: null, incarnation: null }));
+  return (change?.gapBytes ?? Infinity) < encodeConfiguration({ voters, oldVoters: null, learners: [] }).length;
 }
 
 function toRoles(servers: Servers): Roles {
