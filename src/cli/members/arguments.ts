@@ -42,17 +42,20 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   }
   const separatorIndex = text.indexOf('=');
   const nameOrId = separatorIndex === -1 ? text : text.slice(0, separatorIndex);
-  const knownNode = findNode(view.known, nameOrId);
   if (separatorIndex === -1) {
+    const knownNode = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
     if (knownNode !== undefined && knownNode.url !== '') return { id: nodeId(knownNode.id), url: knownNode.url };
     throw createUsageError(`The address of "${nameOrId}" is not known.`, [`Add it: ${nameOrId}=${scheme}://HOST:PORT`]);
   }
   const url = parseMemberUrl(text.slice(separatorIndex + 1), scheme);
-  const id = knownNode?.id ?? parseNodeId(nameOrId);
+  // Ignore remembered names here: the node at `url` may be a replacement with the name of a member that is down.
+  const id = findNode(view.known, nameOrId)?.id ?? parseNodeId(nameOrId);
   if (id !== undefined) return { id: nodeId(id), url };
   const [status] = await fetchNodeStatuses([url], { credentials: view.credentials });
   if (status?.name === nameOrId) return { id: nodeId(status.id), url };
-  throw createUsageError(`No node is named "${nameOrId}".`, [`Give only its address: ${url}`]);
+  const member = view.remembered.find((node) => node.name === nameOrId && node.url === url);
+  if (member !== undefined && status === undefined) return { id: nodeId(member.id), url };
+  throw createUsageError(`No node named "${nameOrId}" answers at ${url}.`, [`Give only its address, or ID=${url}`]);
 }
 
 /** Queries the node at `url` for its id. If it is down, looks up `url` among the last reported members. */

@@ -1,4 +1,9 @@
-import { type ClusterView, describeMissingLeader, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
+import {
+  type ClusterView,
+  describeMissingLeader,
+  findNodeName,
+  getNodeNameOrId,
+} from '../../client/admin/cluster-view.ts';
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
@@ -35,7 +40,7 @@ export interface ConfigReport {
 export function buildConfigReport(view: ClusterView, reporterStatus: NodeStatus): ConfigReport {
   const { index, phase, waitsFor } = reporterStatus.configuration;
   const members = reporterStatus.members.map(({ id, url, part, isHeard, matchIndex }): MemberRow => {
-    const name = view.known.find((node) => node.id === id)?.name ?? null;
+    const name = findNodeName(view, id);
     if (view.leader === undefined) return { id, name, url, part, heard: null, matchIndex: null, lag: null };
     const lag = matchIndex === null ? null : Math.max(0, reporterStatus.lastIndex - matchIndex);
     return { id, name, url, part, heard: isHeard, matchIndex, lag };

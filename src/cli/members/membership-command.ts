@@ -7,7 +7,7 @@ import {
   type MembershipPlanner,
   type ProgressRunner,
 } from '../../client/admin/change-members.ts';
-import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
+import { type ClusterView, findNodeName, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
@@ -16,7 +16,7 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
-import { getQuorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize, type PeerAddress } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
@@ -98,16 +98,19 @@ export abstract class MembershipCommand extends BaseCommand {
       ? (_client, _view, runChange) => runChange()
       : this.withProgress;
     const change = await changeMembers(request, withProgress);
-    const { index, isChanged, members, view } = change;
+    const { index, isChanged, members } = change;
+    // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
+    const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
+    const view = members.voters.concat(members.learners).some(isNew) ? { ...change.view, remembered: [] } : change.view;
     if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = computeChangePhases(members, view);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      return this.printResult(json, () => escapeMultilineIfTty(renderDryRun(change, needed, alive)));
+      return this.printResult(json, () => escapeMultilineIfTty(renderDryRun({ ...change, view }, needed, alive)));
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
-    this.printResult(json, () => escapeMultilineIfTty(describeResult(change)));
+    this.printResult(json, () => escapeMultilineIfTty(describeResult({ ...change, view })));
   }
 }
 
@@ -128,9 +131,9 @@ function describeResult({ index, isChanged, members, view }: MembershipChangeRes
   return isChanged ? configurationText : `Nothing to change. ${configurationText}`;
 }
 
-function toMembersJson({ voters, learners }: Membership, { known }: ClusterView): object {
+function toMembersJson({ voters, learners }: Membership, view: ClusterView): object {
   const toRows = (members: Membership['voters']) =>
-    members.map(({ id, url = null }) => ({ id, name: known.find((node) => node.id === id)?.name ?? null, url }));
+    members.map(({ id, url = null }) => ({ id, name: findNodeName(view, id), url }));
   return { voters: toRows(voters), learners: toRows(learners) };
 }
 
@@ -176,15 +179,15 @@ async function showChangeProgress(
  * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
  * `--dry-run --json` prints this for compatibility with older scripts.
  */
-function computeChangePhases({ voters }: Membership, { leader, known }: ClusterView): readonly object[] {
-  const currentMembers = leader?.members ?? [];
+function computeChangePhases({ voters }: Membership, view: ClusterView): readonly object[] {
+  const currentMembers = view.leader?.members ?? [];
   const buildMajority = (
     configurationName: string,
     nodes: readonly { id: string; url?: string | null | undefined }[],
   ) => {
     const voterRows = nodes.map(({ id, url = null }) => ({
       id,
-      name: known.find((node) => node.id === id)?.name ?? null,
+      name: findNodeName(view, id),
       // New members count as alive, because the leader accepts them only if they respond.
       alive: !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));

@@ -6,8 +6,10 @@ import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
+import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
+import { NodeProbe } from '../node-probe.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
 import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
@@ -47,11 +49,14 @@ export interface ClusterView {
   readonly responseSummary: string;
   /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
   readonly known: readonly KnownNode[];
+  /** The nodes without a name in `known`, with the name that their peers remember. Not fetched if `waitMs` is 0. */
+  readonly remembered: readonly KnownNode[];
   /** The credentials for further requests; undefined without TLS. */
   readonly credentials?: Credentials | undefined;
 }
 
 const LEADER_POLL_MS = 100;
+const CONTACTS_TIMEOUT_MS = 1_000;
 
 /** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
 export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
@@ -65,9 +70,28 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
       credentials: targetCluster.credentials,
     };
     const isFinal = view.leader !== undefined || rejection?.isFinal === true;
-    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs) return view;
+    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs)
+      return waitMs === 0 ? view : { ...view, remembered: await fetchRememberedNodes(view) };
     await delay(LEADER_POLL_MS);
   }
+}
+
+/** Asks the nodes that responded for the names of those that did not. A configuration contains no names. */
+async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNode[]> {
+  const unnamed = view.known.filter(({ name }) => name === null);
+  if (unnamed.length === 0) return [];
+  const urls = view.answers.filter(({ status }) => status !== undefined).map(({ url }) => url);
+  const probe = new NodeProbe(view.credentials);
+  const results = await Promise.all(urls.map((url) => probe.fetchReport(url, { timeoutMs: CONTACTS_TIMEOUT_MS })));
+  probe.close();
+  const contactsByPeer = results.map((result) => (result.type === 'report' && result.report.stats.contacts) || []);
+  return unnamed.flatMap((node) => {
+    const [name, ...others] = contactsByPeer.flatMap((all) => all.findLast(({ id }) => id === node.id)?.name ?? []);
+    // Peers disagree if one has missed a rename. A name that is a number could be mistaken for another node's id.
+    if (!name || others.some((each) => each !== name) || parseNodeId(name) !== undefined) return [];
+    // A replacement may have taken over the name, which then refers only to the replacement.
+    return view.known.some((other) => other.name === name) ? [] : [{ ...node, name }];
+  });
 }
 
 export function buildClusterView(
@@ -88,21 +112,25 @@ export function buildClusterView(
   const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const unresponsiveLeaderId = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   const known = [...nodesById.values()].sort(compareNodes);
-  return { answers: responses, leader, unresponsiveLeaderId, membersSource, responseSummary, known };
+  return { answers: responses, leader, unresponsiveLeaderId, membersSource, responseSummary, known, remembered: [] };
 }
 
 /** Returns the node that the user named. Throws `usage` if there is no such node. */
 export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode {
-  const node = findNode(view.known, nameOrId);
+  const node = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
   if (node !== undefined) return node;
-  const names = view.known.map(({ id, name }) => name ?? id).join(', ');
+  const names = view.known.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
   throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${names}.`, {
     suggestions: ['raft config get   # lists the members'],
   });
 }
 
-export function getNodeNameOrId({ known }: Pick<ClusterView, 'known'>, id: string): string {
-  return known.find((node) => node.id === id)?.name ?? id;
+export function findNodeName({ known, remembered }: ClusterView, id: string): string | null {
+  return [...remembered, ...known].find((node) => node.id === id)?.name ?? null;
+}
+
+export function getNodeNameOrId(view: ClusterView, id: string): string {
+  return findNodeName(view, id) ?? id;
 }
 
 /**

@@ -10,6 +10,7 @@ const view: ClusterView = {
   unresponsiveLeaderId: undefined,
   membersSource: undefined,
   responseSummary: '0 of 3 nodes answered',
+  remembered: [],
   known: [
     { id: '1', name: 'node1', url: 'http://a:1' },
     { id: '2', name: 'node2', url: 'http://b:2' },

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, TestCluster } from './cluster-runner.ts';
-import { raft, startNode, unusedUrl } from './runner.ts';
+import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
 
 let cluster: TestCluster;
 
@@ -65,7 +65,7 @@ describe('the members of a cluster', () => {
       [['add', await unusedUrl()], 69, /^Error: No node answers at http:\/\/127\.0\.0\.1:\d+: .*ECONNREFUSED/],
       [['add', website], 78, /is not a Raft node\.\n/],
       [['add', foreign.url], 78, /belongs to another cluster \(.*, not /],
-      [['add', `stranger=${foreign.url}`], 2, /^Error: No node is named "stranger"\./],
+      [['add', `stranger=${foreign.url}`], 2, /^Error: No node named "stranger" answers at /],
       [['remove', 'node99'], 2, /^Error: The cluster has no node "node99"\. Its nodes are /],
       [['set', 'reader', 'reader'], 2, /^Error: reader is listed twice\. Nothing was changed\./],
       [['set', 'reader', '--expect', '1'], 3, /^Error: The configuration has changed: its index is now \d+/],
@@ -107,6 +107,32 @@ describe('the members of a cluster', () => {
     expect(transfer.stderr).toContain(`raft cluster start ${dead} --dir`);
     expect((await cluster.leader()).configuration).toMatchObject({ index, phase: 'stable' });
     await cluster.do(`cluster start ${dead}`);
+  });
+
+  it('keep their names under --server while they are down, unless a replacement has the name', async () => {
+    const [leader, dead = ''] = await voters();
+    const [{ url: server }, { id }, url] = await Promise.all([cluster.node(leader), cluster.node(dead), unusedUrl()]);
+    const run = (...args: string[]) => raft([...patient(args), '--server', server]);
+    await cluster.kill(dead);
+    const replacement = startRaft([
+      ...['node', 'run', '--data-dir', join(cluster.dir, '..', 'replacement'), '--listen', new URL(url).host],
+      ...['--id', '99', '--name', dead, '--join', server, '--standby'],
+    ]);
+    onTestFinished(() => void replacement.child.kill('SIGKILL'));
+    await replacement.line(/ listens on /);
+
+    const add = await run('config', 'add', `${dead}=${url}`, '--dry-run', '--json');
+    const remove = await run('config', 'remove', dead, '--dry-run', '--json');
+    await cluster.do(`cluster start ${dead}`);
+
+    expect(JSON.parse(add.stdout).voters).toEqual(
+      expect.arrayContaining([
+        { id: '99', name: null, url },
+        { id, name: null, url: (await cluster.node(dead)).url },
+      ]),
+    );
+    expect(remove.code).toBe(0);
+    expect(JSON.parse(remove.stdout).voters).not.toContainEqual(expect.objectContaining({ id }));
   });
 
   it('keep changing when the command is interrupted', async () => {
