@@ -200,6 +200,8 @@ export interface ClusterEvent {
   readonly state?: NodeOverview['state'];
   /** The new term, if the node became leader. */
   readonly term?: number;
+  /** Whether the node stepped down because it transferred leadership. */
+  readonly isTransfer?: boolean;
   /** The log index of the configuration, if the members changed. Missing in recordings of earlier releases. */
   readonly index?: number;
   /** The length of the pause, if the process was paused until this event. */

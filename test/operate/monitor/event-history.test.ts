@@ -93,3 +93,12 @@ it('lists a configuration once, with the best text that it has had', () => {
     '0 node4 became a voter',
   ]);
 });
+
+it('lists a step-down once, as a transfer if any poll showed that', () => {
+  const seen = new ClusterEventHistory();
+  const event = { atMs: START_MS, node: 'node2', type: 'role', message: 'stepped down' } as const;
+  seen.update(at(0, [event]));
+  seen.update(at(1, [{ ...event, message: 'transferred leadership', isTransfer: true }]));
+
+  expect(told(seen.update(at(2, [event])))).toEqual(['0 node2 transferred leadership']);
+});

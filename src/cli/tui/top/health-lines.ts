@@ -139,9 +139,9 @@ export function renderClusterEvents(
 }
 
 /** Failures are red, and signs of trouble are orange. The types `answers` and `role` also cover recoveries. */
-function getEventStyle({ type, state, term }: ClusterEvent): Style {
+function getEventStyle({ type, state, term, isTransfer }: ClusterEvent): Style {
   if (type === 'answers') return state === 'running' ? 'plain' : 'fatal';
-  if (type === 'role') return term === undefined ? 'note' : 'plain';
+  if (type === 'role') return term === undefined && !isTransfer ? 'note' : 'plain';
   return type === 'slow' || type === 'healed' || type === 'fault' ? 'note' : 'plain';
 }
 

@@ -268,7 +268,7 @@ function* inferOutages(event: ClusterEvent): Generator<PhasePeriod> {
   const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };
   if (pausedMs > 0) yield { fromMs: atMs - pausedMs, toMs: atMs, phase: 'paused', term: null };
-  if (type === 'started' || (type === 'role' && term === undefined))
+  if (type === 'started' || (type === 'role' && term === undefined && !event.isTransfer))
     yield { fromMs: atMs, toMs: atMs + leaderlessMs, phase: 'no-contact', term: null };
 }
 
