@@ -62,7 +62,7 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function buildNodeOverview(node: ObservedNode, { leader, membershipSource, nodes }: Observation): NodeOverview {
+function buildNodeOverview(node: ObservedNode, { atMs, leader, membershipSource, nodes }: Observation): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = membershipSource?.members.find((each) => each.id === id);
   const hasNoConfiguration = report?.status.members.length === 0;
@@ -76,6 +76,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource, nodes
   const pastContacts = (nodes.find((each) => each.id === membershipSource?.id)?.report?.stats.contacts ?? [])
     .filter((contact) => contact.id === id && contact.toMs < startedAtMs)
     .map(({ fromMs, toMs }) => ({ fromMs, toMs }));
+  const lastHeardAtMs = report === null && answeredAtMs === null ? findLastHeardAtMs(id, nodes, atMs) : undefined;
   return {
     id,
     name,
@@ -85,6 +86,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource, nodes
     reason: probeFailure?.reason ?? null,
     ...(stopCause === undefined ? {} : { stopCause, reason: `it ${stopCause}` }),
     answeredAtMs,
+    ...(lastHeardAtMs === undefined ? {} : { lastHeardAtMs }),
     ...(pastContacts.length === 0 ? {} : { pastContacts }),
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
@@ -107,6 +109,16 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource, nodes
     logBytes: report?.stats.disk.logBytes ?? null,
     diskFreeBytes: report?.stats.disk.freeBytes ?? null,
   };
+}
+
+/** The leader's `lastContactMs` is not enough: there may be no leader, or it was elected after the node went down. */
+function findLastHeardAtMs(id: string | null, nodes: readonly ObservedNode[], nowMs: number): number | undefined {
+  const agesMs = nodes.filter(isRunning).flatMap(({ report: { stats } }) => {
+    const contact = stats.contacts?.findLast((each) => each.id === id);
+    const peer = stats.peers.find((each) => each.id === id);
+    return [contact && stats.atMs - contact.toMs, peer?.lastContactMs].filter((ageMs) => ageMs != null);
+  });
+  return agesMs.length === 0 ? undefined : nowMs - Math.min(...agesMs);
 }
 
 /** Merges the nodes' per-second metrics. A leader that exits loses its metrics, so its write rates become null. */

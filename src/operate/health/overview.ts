@@ -67,6 +67,8 @@ export interface NodeOverview {
   readonly stopCause?: string;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
+  /** When a peer last heard from the node. Set only if the node has never responded to this host. */
+  readonly lastHeardAtMs?: number;
   /** When the leader heard from this node as a follower, before it died or restarted. Absent if never. */
   readonly pastContacts?: readonly { readonly fromMs: number; readonly toMs: number }[];
   readonly version: string | null;

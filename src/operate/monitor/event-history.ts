@@ -1,7 +1,7 @@
 import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { findNodeStateSinceMs } from './timeline/phase.ts';
+import { CONTACT_TIMEOUT_MS, findNodeStateSinceMs } from './timeline/phase.ts';
 import { findLaneNode, SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
 
 /** More events are retained than shown, to recognize an old event that a node reports again. */
@@ -28,6 +28,8 @@ export class ClusterEventHistory {
       this.#eventsByKey.set(key, { ...event, atMs });
     }
     for (const node of overview.nodes) this.#recordStateChange(node, overview);
+    if (this.#previousOverview === undefined)
+      for (const event of overview.events.flatMap(inferOutageStart)) this.#eventsByKey.set(getEventKey(event), event);
     this.#previousOverview = overview;
     const events = [...this.#eventsByKey].sort(([, a], [, b]) => b.atMs - a.atMs).slice(0, RETAINED_EVENTS_MAX);
     this.#eventsByKey = new Map(events);
@@ -39,20 +41,21 @@ export class ClusterEventHistory {
     // Find the same node in the previous overview, by its id or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode?.state === 'stopped' && previousNode.stopCause !== node.stopCause) this.#addStopCause(node);
-    if (previousNode === undefined || previousNode.state === node.state) return;
-    const message = describeStateChange(previousNode, node);
+    const previousState = previousNode?.state ?? (hasGoneQuiet(node, overview.atMs) ? 'running' : node.state);
+    if (previousState === node.state) return;
+    const message = describeStateChange(previousState, node);
     if (message === undefined) return;
     const name = getNodeLabel(node);
     const { atMs } = overview;
     const { state } = node;
-    const wasRunning = previousNode.state === 'running';
+    const wasRunning = previousState === 'running';
     const unresponsiveEvent = [...this.#eventsByKey.values()].find(
       (event) => event.node === name && isUnresponsive(event) && atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
     );
     // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
     if (unresponsiveEvent !== undefined && state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
-    const lastSeenAtMs = findNodeStateSinceMs(node, overview) ?? previousNode.answeredAtMs;
+    const lastSeenAtMs = findNodeStateSinceMs(node, overview) ?? previousNode?.answeredAtMs;
     const changedAtMs = (wasRunning ? lastSeenAtMs : unresponsiveEvent?.atMs) ?? atMs;
     // The type `answers` marks a change in whether a node responds.
     const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message, state };
@@ -68,11 +71,21 @@ export class ClusterEventHistory {
   }
 }
 
+/** Whether a node that never responded has run before. One that its peers still hear from is only out of reach. */
+function hasGoneQuiet({ state, lastHeardAtMs }: NodeOverview, nowMs: number): boolean {
+  return lastHeardAtMs !== undefined && (!isUnresponsive({ state }) || nowMs - lastHeardAtMs > CONTACT_TIMEOUT_MS);
+}
+
+/** Peers know when they last heard from a node before its restart, but not when it exited. */
+function inferOutageStart({ node, atMs, awayMs }: ClusterEvent): readonly ClusterEvent[] {
+  return awayMs ? [{ atMs: atMs - awayMs, node, type: 'answers', message: 'stopped responding', state: 'silent' }] : [];
+}
+
 function isUnresponsive({ state }: Pick<ClusterEvent, 'state'>): boolean {
   return state === 'silent' || state === 'unreachable';
 }
 
-function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeOverview): string | undefined {
+function describeStateChange(previous: NodeOverview['state'], { state, stopCause }: NodeOverview): string | undefined {
   switch (state) {
     case 'stopped':
       return stopCause ?? 'went down';
@@ -80,9 +93,9 @@ function describeStateChange(previous: NodeOverview, { state, stopCause }: NodeO
       return 'was paused';
     case 'silent':
     case 'unreachable':
-      return previous.state === 'running' ? 'stopped responding' : undefined;
+      return previous === 'running' ? 'stopped responding' : undefined;
     case 'running':
-      return isUnresponsive(previous) ? 'is responding again' : undefined;
+      return isUnresponsive({ state: previous }) ? 'is responding again' : undefined;
     case 'starting':
     case 'incompatible':
       return undefined;

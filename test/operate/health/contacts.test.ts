@@ -3,10 +3,11 @@
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
+import { findNodeStateSinceMs } from '../../../src/operate/monitor/timeline/phase.ts';
 import { reconstructPeriods } from '../../../src/operate/monitor/timeline/timeline.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
-import type { Contact, ServiceEvent } from '../../../src/raft/stats.ts';
-import { statsWith, threeNodes } from './reports.ts';
+import type { Contact, ServiceEvent, ServiceStats } from '../../../src/raft/stats.ts';
+import { latency, statsWith, threeNodes } from './reports.ts';
 
 const NOW_MS = statsWith().atMs;
 
@@ -114,4 +115,16 @@ it('a leader does not get credit for a transfer to itself, or for one in a later
   });
 
   expect(events.map(({ message }) => message)).toEqual(['stepped down: why', 'stepped down: why']);
+});
+
+it('a dead node was last heard from at the latest time that any peer knows', () => {
+  const peer = { id: nodeId('3'), roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
+  const findSinceMs = (followerStats: Partial<ServiceStats>) => {
+    const leaderStats = { peers: [{ ...peer, lastContactMs: 90_000 }] };
+    const overview = overviewOf({ 1: { stats: leaderStats }, 2: { stats: followerStats }, 3: null });
+    return overview.nodes.flatMap((node) => (node.id === '3' ? findNodeStateSinceMs(node, overview) : []))[0];
+  };
+
+  expect(findSinceMs({ peers: [], contacts: [contact('3', 'node3', -90, -7)] })).toBe(toMs(-7));
+  expect(findSinceMs({ peers: [{ ...peer, lastContactMs: 4_000 }] })).toBe(toMs(-4));
 });

@@ -43,7 +43,7 @@ export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {
   const members: readonly MemberStatus[] = ids.map((id) => member(id, { isHeard: !isDown(id) }));
   const peers = ids.map((id) => ({
     id: nodeId(id),
-    lastContactMs: 5,
+    lastContactMs: isDown(id) ? 1_000 : 5,
     roundTrip: NOTHING,
     lagMs: 0,
     snapshotBytes: null,

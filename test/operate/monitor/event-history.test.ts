@@ -102,3 +102,29 @@ it('lists a step-down once, as a transfer if any poll showed that', () => {
 
   expect(told(seen.update(at(2, [event])))).toEqual(['0 node2 transferred leadership']);
 });
+
+it.each([
+  ['stopped', 1_000, ['-1 node3 went down']],
+  ['stopped', undefined, []],
+  ['unreachable', 5_000, ['-5 node3 stopped responding']],
+  ['unreachable', 100, []],
+] as const)('a node that is %s from the start, and was heard %s ms earlier, has the events %j', (state, agoMs, all) => {
+  const heard = agoMs === undefined ? {} : { lastHeardAtMs: START_MS - agoMs };
+  const node3 = { state, answeredAtMs: null, lastContactMs: null, ...heard };
+  const seen = new ClusterEventHistory();
+  seen.update(at(0, [], node3));
+
+  expect(told(seen.update(at(1, [], node3)))).toEqual(all);
+});
+
+it('lists the outage before a restart once, whether or not a poll saw it', () => {
+  const started = { atMs: START_MS, node: 'node3', type: 'started', message: 'started', awayMs: 5_000 } as const;
+  const [late, early] = [new ClusterEventHistory(), new ClusterEventHistory()];
+  late.update(at(1, [{ ...started, awayMs: 5_001 }]));
+  early.update(
+    at(-1, [], { state: 'stopped', answeredAtMs: null, lastContactMs: null, lastHeardAtMs: START_MS - 5_000 }),
+  );
+
+  expect(told(late.update(at(2, [started])))).toEqual(['0 node3 started', '-5.001 node3 stopped responding']);
+  expect(told(early.update(at(2, [started])))).toEqual(['0 node3 started', '-5 node3 went down']);
+});

@@ -15,7 +15,7 @@ export interface PhasePeriod extends TimeSpan {
 }
 
 /** A follower counts as `no-contact` if the leader has not heard from it for this long, which is many heartbeats. */
-const CONTACT_TIMEOUT_MS = 2_000;
+export const CONTACT_TIMEOUT_MS = 2_000;
 
 export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOverview, 'leader'>): Phase {
   switch (node.state) {
@@ -48,7 +48,7 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   const phase = classifyPhase(node, overview);
   const lastHeardAtMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;
   // Assume that an unresponsive node exited, or was partitioned, right after it was last heard from.
-  if (!isResponsivePhase(phase)) return maxOrNull(lastHeardAtMs, node.answeredAtMs);
+  if (!isResponsivePhase(phase)) return maxOrNull(lastHeardAtMs, node.answeredAtMs ?? node.lastHeardAtMs ?? null);
   const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return leaderElectedAtMs;
   const lastPhaseEvent = overview.events.find((event) => event.node === getNodeLabel(node) && isPhaseChange(event));
