@@ -75,3 +75,8 @@ export function describeFaultTolerance({ nodes, toleratedFailures }: ClusterOver
 export function isVoter({ part }: NodeOverview): boolean {
   return part === 'voter' || part === 'joining' || part === 'leaving';
 }
+
+/** Prepares a node for display. One that is down in an idle cluster has missed nothing, but is not keeping up. */
+export function hideZeroLag(node: NodeOverview): NodeOverview {
+  return node.state === 'running' ? node : { ...node, lagMs: node.lagMs || null, lagEntries: node.lagEntries || null };
+}

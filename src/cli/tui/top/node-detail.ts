@@ -4,7 +4,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
-import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
@@ -80,7 +80,7 @@ function inferExitReason(output: readonly string[]): string {
 export function renderFields(node: NodeOverview, columns: number): readonly Line[] {
   // Most values are unknown for a node that is not running, so leave those fields out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
-  const metrics = listMetrics(node).filter(isShown).map(renderField);
+  const metrics = listMetrics(hideZeroLag(node)).filter(isShown).map(renderField);
   const statusFields = listStatusFields(node).filter(isShown).map(renderField);
   if (columns < SIDE_BY_SIDE_WIDTH_MIN) return [...metrics, ...statusFields];
   return Array.from({ length: Math.max(metrics.length, statusFields.length) }, (_, i) => [

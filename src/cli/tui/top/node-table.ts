@@ -1,7 +1,7 @@
 // Renders the node table of `raft top` from an overview: the status of all nodes at one point in time.
 
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
-import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
 import { fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
@@ -95,7 +95,7 @@ function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOve
   const showsProblem = problems.some(
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
-  const text = column.format(node);
+  const text = column.format(hideZeroLag(node));
   const width = getColumnWidth(column);
   if (showsProblem && text !== UNKNOWN_VALUE) return span(`!${text}`.padStart(width), 'note');
   return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : node.reachable ? 'plain' : 'removed');

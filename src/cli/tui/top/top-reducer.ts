@@ -167,9 +167,11 @@ function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOver
 /** Asks the user to confirm the action bound to `character` for the selected node. */
 function requestAction(state: TopState, character: string, overview: ClusterOverview): TopState {
   const refuse = (text: string): TopState => ({ ...state, message: { text, isFailure: false } });
-  const action = state.canChangeCluster ? ACTIONS_BY_KEY[character] : undefined;
+  const action = ACTIONS_BY_KEY[character];
   const node = findSelectedNode(state, overview);
   if (action === undefined) return refuse(`Unknown key ${JSON.stringify(character)}. Press ? for help.`);
+  if (!state.canChangeCluster)
+    return refuse(`${character} works only on a live local cluster, not with --server or --read-only.`);
   if (node === undefined) return refuse('No node is selected. Press Esc to clear the filter.');
   if (state.isPaused) return refuse('The screen is frozen and may be out of date. Press p first.');
   const nodeName = getNodeLabel(node);

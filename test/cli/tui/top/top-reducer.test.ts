@@ -171,6 +171,7 @@ describe('an action', () => {
     for (const key of 'SRKT') {
       screen.press(key);
       expect(screen.state.pendingAction).toBeUndefined();
+      expect(screen.lastLine).toContain(`${key} works only on a live local cluster`);
     }
     screen.press('?');
     expect(screen.text).toContain('select a node');
@@ -346,4 +347,14 @@ it('ends with q, and with Ctrl-C wherever one is', () => {
     screen.press(`${keys}<ctrl-c>`);
     expect(screen.state.exitReason).toBe('interrupted');
   }
+});
+
+it('shows the lag of a node that is down only if it has missed entries', () => {
+  const getText = (lag: number) => {
+    const down = { state: 'stopped', lagMs: lag, lagEntries: lag } as const;
+    return new Screen({ ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, ...down })) }).text;
+  };
+
+  expect(getText(0)).toMatch(/node3 +down +- +- /);
+  expect(getText(20)).toMatch(/node3 +down +20 ms +20 /);
 });
