@@ -1,6 +1,7 @@
 // The types of a health rule and its result, and the phrases and suggestions that several rules share.
 
 import type { Denial } from '../../lib/denial.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
@@ -97,7 +98,7 @@ function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
 }
 
 /** Describes nodes that sent no status, grouped by failure: `node1 is paused; node2 and node3 are down`. */
-export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
+export function describeMissingNodes(nodes: readonly ObservedNode[], { isTotalOutage = false } = {}): string {
   // A node with an error message of its own gets its own group.
   const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined =>
     probeFailure?.reason !== '' && (probeFailure?.type === 'stopped' || probeFailure?.type === 'starting')
@@ -106,6 +107,8 @@ export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
   return [...new Set(nodes.map(getGroupKey))]
     .map((key) => {
       const group = nodes.filter((node) => getGroupKey(node) === key);
+      // After `No node answers:`, a reason that names the address needs no subject of its own.
+      if (isTotalOutage && group.every(hasAddressInReason)) return joinFailureReasons(group);
       return `${formatNodeNames(group)} ${describeProbeFailure(group, { isInList: true })}`;
     })
     .join('; ');
@@ -132,8 +135,20 @@ export function describeProbeFailure(nodes: readonly ObservedNode[], { isInList 
     case undefined:
       return `${doNot} answer`;
     default:
-      return `${doNot} answer: ${nodes.map((node) => node.probeFailure?.reason).join(', ')}`;
+      return `${doNot} answer: ${joinFailureReasons(nodes)}`;
   }
+}
+
+function hasAddressInReason({ url, probeFailure }: ObservedNode): boolean {
+  return probeFailure?.reason.endsWith(` ${stripScheme(url)}`) === true;
+}
+
+/** States a reason once, even if it differs in the address at its end: `nothing is listening at A and B`. */
+function joinFailureReasons(nodes: readonly ObservedNode[]): string {
+  const reasons = [...new Set(nodes.map(({ probeFailure }) => probeFailure?.reason ?? ''))];
+  const [prefix, ...otherPrefixes] = new Set(reasons.map((reason) => reason.replace(/\S+$/, '')));
+  if (otherPrefixes.length > 0 || !nodes.every(hasAddressInReason)) return reasons.join(', ');
+  return `${prefix}${joinWithAnd(nodes.map(({ url }) => stripScheme(url)))}`;
 }
 
 export function formatNodeNames(nodes: readonly ObservedNode[]): string {

@@ -89,7 +89,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation, context) => {
   if (runningVoters.length + members.filter(isUpButUnreachable).length >= quorum) return [];
   // No member has returned the member list.
   if (runningVoters.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
-    const message = `No member answers: ${describeMissingNodes(missing)}.`;
+    const message = `No member answers: ${describeMissingNodes(missing, { isTotalOutage: true })}.`;
     const suggestions = [
       MORE_ENDPOINTS_SUGGESTION,
       ...suggestForFailure(missing, ['silent'], () => [STARTUP_WAIT_SUGGESTION]),

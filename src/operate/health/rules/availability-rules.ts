@@ -83,7 +83,7 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     if (nodesWithoutReport.every((node) => diagnosed.has(node))) return [];
     // A node that has not been added yet responds, but does not know the members.
     const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
-    const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport)}.`;
+    const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport, { isTotalOutage: true })}.`;
     const mayBeCutOff = nodesWithoutReport.every((node) => hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
     const suggestions = [...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []), ...suggestRestarts(nodesWithoutReport)];
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
