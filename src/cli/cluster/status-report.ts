@@ -11,6 +11,7 @@ import {
   formatNodeRole,
   getNodeLabel,
   getNodeLabelById,
+  hideZeroLag,
 } from '../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
@@ -25,7 +26,7 @@ const COLUMNS: readonly Column[] = [
 ];
 
 export function renderClusterStatus(overview: ClusterOverview): string {
-  const rows = overview.nodes.map((node) => {
+  const rows = overview.nodes.map(hideZeroLag).map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
       getNodeLabel(node),
