@@ -83,7 +83,7 @@ export function inferDefaultScheme({ argv }: Pick<Command, 'argv'>): Scheme {
 export const serverFlags = {
   ...dirFlags,
   server: Flags.custom<readonly string[]>({
-    description: 'Node addresses, instead of --dir. Default: $RAFT_SERVER.',
+    description: 'Node addresses. Overrides --dir. Default: $RAFT_SERVER.',
     helpValue: 'URL[,URL]',
     parse: async (text, command) =>
       parseNodeUrls(text, getTlsFilesFromEnv() === undefined ? inferDefaultScheme(command) : 'https'),
