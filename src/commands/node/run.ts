@@ -225,7 +225,8 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       if (!hasRequiredFlags) throw error;
       return undefined;
     });
-    if (flags.established && savedSettings === undefined && !hasRequiredFlags) await requireNodeFiles(dataDir);
+    const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
+    if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir);
     const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
     const settings = resolveSettings(flagSettings, savedSettings, dataDir);
     const plaintextWarning = checkTlsMismatch({

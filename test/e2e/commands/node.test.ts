@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { jsonLines, raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
+import { jsonLines, raft, startNode, type TestNode, temporaryDirectory, unusedUrl } from './runner.ts';
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let node: TestNode;
@@ -78,3 +78,15 @@ it('reports lost data under --established before it asks for an id', async () =>
   expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining(`${dataDir} is empty or missing`) });
   expect(existsSync(dataDir)).toBe(false);
 });
+
+it.each(['--listen', '--advertise'])(
+  'exits with 65 for lost data under --established, given an id and %s',
+  async (flag) => {
+    const url = await unusedUrl();
+    const value = flag === '--listen' ? new URL(url).host : url;
+    const dataDir = join(directory.path, `lost${flag}`);
+    const result = await raft(['node', 'run', '--established', '--data-dir', dataDir, '--id', '1', flag, value]);
+
+    expect(result).toMatchObject({ code: 65, stderr: expect.stringContaining('raft node rejoin') });
+  },
+);
