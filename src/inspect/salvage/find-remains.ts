@@ -1,6 +1,6 @@
 // Finds the files of etcd in what the user names. It does not go by their first bytes, which may be lost.
 
-import { stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
@@ -33,11 +33,12 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
   if (!stats.isDirectory()) return { databases: log ? [] : [await requireDatabase(path, name)], log };
   const databases: SourceFile[] = [];
-  const snapDirectories = log && basename(resolve(path)) === 'wal' ? ['../snap', '.'] : SNAP_DIRECTORIES;
+  const snapDirectories =
+    log && basename(resolve(path)) === 'wal' ? ['../snap', ...SNAP_DIRECTORIES] : SNAP_DIRECTORIES;
   for (const directory of snapDirectories.map((each) => join(path, each))) {
     const names = (await listDirectory(directory)).filter((each) => DATABASE_NAME_PATTERN.test(each));
     for (const each of names.sort((a, b) => a.length - b.length))
-      databases.push({ path: join(directory, each), name: join(directory, each), isLog: false });
+      databases.push(await toSourceFile(join(directory, each), join(directory, each)));
   }
   if (log !== undefined || databases.length > 0) return { databases, log };
   if (found === undefined)
@@ -49,9 +50,14 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   });
 }
 
+/** Resolves the path, so that a file that was given twice does not count as a second copy of its own values. */
+async function toSourceFile(path: string, name: string): Promise<SourceFile> {
+  return { path: await realpath(path).catch(() => path), name, isLog: false };
+}
+
 async function requireDatabase(path: string, name: string): Promise<SourceFile> {
   const isEtcd = (await detectStateFormat(path))?.system === 'etcd' || (await runFileParser(path, hasEtcdRecords));
-  if (isEtcd) return { path, name, isLog: false };
+  if (isEtcd) return await toSourceFile(path, name);
   throw new RaftError('damaged', `${name} is not an etcd database or backup, or it has no keys left.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what it is`],
   });
