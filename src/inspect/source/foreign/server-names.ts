@@ -36,7 +36,10 @@ async function scanServers(log: LogLocation, members: MemberHistory, signal?: Ab
   let lastIndex = 0n;
   let isComplete = true;
   const onEntry = ({ index, command, foreign }: LogEntry) => {
-    if (index !== lastIndex + 1n) [previous, isComplete] = [undefined, false];
+    if (index !== lastIndex + 1n) {
+      previous = undefined;
+      isComplete = false;
+    }
     lastIndex = index;
     // Decoding is slow, so a word selects the entries: Consul's check of a gossip member, or a server's role.
     const bytes = Buffer.from(command.buffer, command.byteOffset, command.length);
@@ -63,12 +66,15 @@ async function addSnapshotNames(files: ServerFiles, servers: Servers, { names }:
 function* readSnapshotNames(signal?: AbortSignal): ReadSteps<ReadonlyMap<string, string>> {
   const names = new Map<string, string>();
   let position = measureMsgpack(yield { position: 0, length: SCAN_CHUNK_BYTES });
-  for (let rest: Uint8Array = new Uint8Array(); !signal?.aborted; ) {
-    if (1 + measureMsgpack(rest.subarray(1)) > rest.length) rest = yield { position, length: SCAN_CHUNK_BYTES };
+  let rest: Uint8Array = new Uint8Array();
+  while (!signal?.aborted) {
+    const hasCompleteRow = 1 + measureMsgpack(rest.subarray(1)) <= rest.length;
+    if (!hasCompleteRow) rest = yield { position, length: SCAN_CHUNK_BYTES };
     const fields = decodeMsgpackWithLength(rest.subarray(1));
     if (!LEADING_ROW_TYPES.has(rest[0]) || !isMsgpackMap(fields?.value)) break;
     addConsulName(fields.value, names);
-    [position, rest] = [position + 1 + fields.length, rest.subarray(1 + fields.length)];
+    position += 1 + fields.length;
+    rest = rest.subarray(1 + fields.length);
   }
   return names;
 }
