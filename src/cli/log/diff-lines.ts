@@ -11,6 +11,8 @@ import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 const SPLIT_EXPLANATION =
   'Each may have acknowledged writes that another lacks. This can happen after a restore, or a recovery with peers.json. Compare their keys with `raft log diff --keys`.';
 
+const ALONE_WARNING = 'Other members may have newer data. If any survive, compare them first with `raft log diff`.';
+
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
@@ -22,7 +24,7 @@ export function renderDiffEntry({ index, versions, ended, unreadable, isConflict
 
 export function renderDiffSummary(summary: DiffSummary): string {
   const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
-  if (logs.length === 1) return logs.map(describeLog).join('');
+  if (logs.length === 1) return [...logs.map(describeLog), ALONE_WARNING].join('\n');
   const rangeLabels = ranges.map(formatIndexRange);
   const width = Math.max(...rangeLabels.map(({ length }) => length));
   return [

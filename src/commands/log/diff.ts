@@ -88,19 +88,23 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
     const names = (await Promise.all(given.map((name) => listLogs(name, flags.dir)))).flat();
+    const [firstName = ''] = names;
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
     if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
       const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
       const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
       if (names.length === 1)
-        examples.push(`raft log diff --alone ${quoteShellArg(names.join())}   # if no other member is left`);
+        examples.push(`raft log diff --alone ${quoteShellArg(firstName)}   # if no other member is left`);
       throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
     }
     if (new Set(names).size < names.length)
       throw createUsageError('The same log was given twice.', ['Name each log once.']);
     const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
+    // A log file does not show whether the member's other files are intact, or whether it was removed.
+    if (flags.alone && !isDirectory(await resolveLogPath(firstName, flags.dir)))
+      throw createUsageError('--alone needs a data directory, not a file.');
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
     const masker = this.createMasker(flags);
@@ -117,8 +121,9 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
     };
-    this.printResult(json, () => [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'));
-    const failureCode = findFailureCode(summary);
+    const nextSteps = this.#renderNextSteps(recoveryChoice, flags.alone ? firstName : undefined);
+    this.printResult(json, () => [renderDiffSummary(summary), ...nextSteps].join('\n'));
+    const failureCode = flags.alone && recoveryChoice.best === undefined ? 'damaged' : findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }
 
@@ -140,10 +145,12 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   }
 
   /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged logs. */
-  #renderNextSteps({ best, damagedServers, newerServers }: RecoveryChoice): readonly string[] {
-    const verifyCommands = damagedServers.map(
-      (log) => `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`,
-    );
+  #renderNextSteps({ best, damagedServers, newerServers }: RecoveryChoice, onlyLog?: string): readonly string[] {
+    const suggestVerify = (log: string) =>
+      `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`;
+    const verifyCommands = damagedServers.map(suggestVerify);
+    if (best === undefined && onlyLog !== undefined)
+      return ['', 'These files allow no safe recovery. To see why:', suggestVerify(onlyLog)];
     if (best === undefined)
       return damagedServers.length === 0
         ? []

@@ -51,6 +51,8 @@ export interface ForeignMember {
   readonly clientUrls?: readonly string[];
   /** Set if the member has been permanently removed from the cluster. */
   readonly isRemoved?: true;
+  /** Known only from etcd's database, in which some releases of 3.5 do not record a promotion. */
+  readonly isLearner?: boolean;
 }
 
 /** The decoded meaning of a foreign entry, in a form common to all systems. */

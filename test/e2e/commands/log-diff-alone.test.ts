@@ -1,5 +1,10 @@
+import { copyFileSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { segmentName } from '../../inspect/temp-dir.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { raft } from './runner.ts';
 
 const diff = (...args: string[]) => raft(['log', 'diff', ...args], { cwd: fixturePath('etcd/lagging') });
@@ -12,8 +17,39 @@ it('refuses a single log, and names the command for a lone survivor', async () =
 
 it('prints the same recovery for a member alone as when a comparison picks it', async () => {
   const [alone, compared] = await Promise.all([diff('--alone', 'm1'), diff('m1', 'm3')]);
-  const [heading, recovery] = alone.stdout.split('\n\n');
-  expect([alone.code, heading]).toEqual([0, compared.stdout.split('\n')[0]]);
+  const [heading = '', recovery] = alone.stdout.split('\n\n');
+  expect(alone.code).toBe(0);
+  expect(heading.split('\n')).toEqual([compared.stdout.split('\n')[0], expect.stringContaining('may have newer data')]);
+  expect(recovery).not.toContain('learner');
   expect(recovery).toContain('--force-new-cluster');
   expect(compared.stdout).toContain(recovery);
+});
+
+it('refuses a log file, because the other files of its member would not be checked', async () => {
+  const result = await diff('--alone', 'm1/member/wal/0000000000000000-0000000000000000.wal');
+  expect(result).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('needs a data directory') });
+});
+
+it('fails without a recovery for a member that is damaged or was removed', async () => {
+  const damaged = temporaryDirectory();
+  mkdirSync(join(damaged, 'log'));
+  copyFileSync(fixturePath('damaged-log/bitflip-command.log'), join(damaged, segmentName(1)));
+  for (const path of [damaged, fixturePath('etcd/member-4'), fixturePath('vault-removed')]) {
+    const { code, stdout } = await diff('--alone', path);
+    expect(code).toBe(65);
+    expect(stdout).toMatch(/no safe recovery.*\n {2}raft log verify .*\n$/);
+  }
+});
+
+it('warns that etcd cannot force a new cluster from a learner', async () => {
+  const directory = temporaryDirectory();
+  unpackFixture('etcd/learner.tar.br', directory);
+  expect((await diff('--alone', directory)).stdout).toMatch(/as a learner.*etcdutl.*--force-new-cluster/s);
+});
+
+it('shows how to write peers.json for a server of Nomad', async () => {
+  const directory = temporaryDirectory();
+  unpackFixture('hashicorp-servers.tar.br', directory);
+  const result = await diff('--alone', join(directory, 'nomad-diverged/n1'));
+  expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('n1/server/raft/peers.json') });
 });

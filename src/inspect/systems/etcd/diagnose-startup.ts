@@ -21,6 +21,11 @@ const MISSING_DATABASE_WARNING =
 const UNLISTED_MEMBER_WARNING =
   'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
+const LEARNER_WARNING = [
+  '# The database lists this member as a learner. Unless it was promoted, the steps below make etcd panic.',
+  '# Use a voter instead, or restore member/snap/db with etcdutl snapshot restore --skip-hash-check.',
+];
+
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 
@@ -38,7 +43,10 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const { rejoin, continueAlone } = buildProcedures(context);
   // `--force-new-cluster` discards the entries after the commit index, but not what the database has applied.
   const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));
-  const asOnlyMember = { appliedIndex, commands: continueAlone };
+  const asOnlyMember = {
+    appliedIndex,
+    commands: [...(context.self?.isLearner ? LEARNER_WARNING : []), ...continueAlone],
+  };
   if (failure === undefined && log.ok) {
     if (memberFiles === undefined) return { stateReports, advice: [], asOnlyMember };
     const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];

@@ -143,7 +143,14 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
       if (name === 'meta' || name === 'cluster') metaBucketValues.set(decodeUtf8(key), value);
-      if (name === 'members') members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
+      if (name === 'members') {
+        const json = decodeUtf8(value);
+        members.push({
+          id: decodeUtf8(key),
+          ...parseMemberAttributes(json),
+          isLearner: json.includes('"isLearner":true'),
+        });
+      }
       // An alarm is stored in the key (etcdserverpb.AlarmMember: member = 1, type = 2).
       const alarm = name === 'alarm' ? ProtoMessage.decode(key) : undefined;
       if (alarm !== undefined) alarms.push(createAlarm(alarm.getUint64(1), alarm.getUint64(2)));
