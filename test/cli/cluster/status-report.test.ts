@@ -60,3 +60,14 @@ it('shows that a node has healed itself, which is an event and not a problem', (
   expect(overview).toMatchObject({ problems: [], events: [{ type: 'healed', node: 'node2' }] });
   expect(renderClusterStatus(overview)).toMatch(/^5 s ago, node2 found damaged data .* node2\/before-rejoin-1\.$/m);
 });
+
+it('shows the lag of a node that is down only if it has missed entries', () => {
+  const overview = observe(threeNodes({ 3: null }));
+  const listLags = (lagEntries: number) =>
+    renderClusterStatus({ ...overview, nodes: overview.nodes.map((node) => ({ ...node, lagEntries })) }).match(
+      /\S+(?= +http:\S+$)/gm,
+    );
+
+  expect(listLags(0)).toEqual(['-', '0', '0']);
+  expect(listLags(20)).toEqual(['20', '20', '20']);
+});

@@ -112,3 +112,15 @@ it('does not count a torn last entry, which the node writes again', async () => 
 
   expect(indexer.rows).toMatchObject({ entryCount: 3, members: { hasRepeatedIndex: false } });
 });
+
+it('measures a damaged entry against the old voters of a joint configuration', () => {
+  const joint = { oldVoters: ['1'], voters: ['1', '2', '3', '4', '5', '6', '7'] };
+  const members = new MemberHistory();
+  for (const entry of entriesOf([NOOP, { voters: ['1'] }, joint].map((content) => [1, content]))) {
+    const damage = { kind: 'checksum-mismatch', offset: 0, detail: '', fatal: true, isOneFrame: true } as const;
+    if (entry.index === 2) members.observeDamage({ ...damage, index: 2n, length: encodeFrame(entry).length });
+    else members.observe(entry.index, entry.command);
+  }
+
+  expect(members.findChange(2n)).toMatchObject({ index: 2, configuration: undefined });
+});

@@ -117,6 +117,17 @@ it('a leader does not get credit for a transfer to itself, or for one in a later
   expect(events.map(({ message }) => message)).toEqual(['stepped down: why', 'stepped down: why']);
 });
 
+it('a transfer whose target does not win is a plain step-down', () => {
+  const change = { type: 'role', atMs: toMs(-9), term: term(2), reason: 'why' } as const;
+
+  const { events } = overviewOf({
+    1: { stats: { events: [{ ...change, previous: 'follower', role: 'candidate' }] } },
+    2: { stats: { events: [won(1), { ...change, previous: 'leader', role: 'follower' }] } },
+  });
+
+  expect(events.map(({ message }) => message)).toEqual(['stepped down: why']);
+});
+
 it('a dead node was last heard from at the latest time that any peer knows', () => {
   const peer = { id: nodeId('3'), roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
   const findSinceMs = (followerStats: Partial<ServiceStats>) => {
