@@ -3,6 +3,7 @@ import type { NodeId } from '../../raft/model/brands.ts';
 import type { MemberIds, ServiceEvent } from '../../raft/stats.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
+import { findTransferTarget } from './transfers.ts';
 
 export const OVERVIEW_EVENTS_MAX = 50;
 
@@ -25,8 +26,8 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
-      const target = event.type === 'role' && findTransferTarget(event.term, nodeEvents.slice(0, i), nodes);
-      if (target) return [{ ...base, message: `transferred leadership to ${target.name}`, isTransfer: true }];
+      const target = event.type === 'role' && findTransferTarget(event, nodeEvents);
+      if (target) return [{ ...base, message: `transferred leadership to ${getName(target)}`, isTransfer: true }];
       const nextLeaderEvent = nodeEvents.slice(i + 1).find(({ type }) => type === 'leader');
       const leaderlessField = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };
       const awayMs = event.type === 'started' ? estimateDowntimeMs(node, atMs, nodes) : undefined;
@@ -49,19 +50,6 @@ export function getEventKey({ atMs, node, type, message, term, index }: ClusterE
   if (index !== undefined) return `configuration ${index}`;
   // The message of a step-down changes once it is known to be a transfer.
   return term === undefined ? `${atMs} ${node} ${type === 'role' ? type : message}` : message;
-}
-
-/** Finds the node to which a node transferred leadership, if that is why it changed its role in `term`. */
-function findTransferTarget(term: number, earlierEvents: readonly ServiceEvent[], nodes: readonly ObservedNode[]) {
-  // Only the leader of the previous term can have made the transfer.
-  const previous = earlierEvents.findLast((each) => each.type === 'role');
-  if (previous?.role !== 'leader' || previous.term !== term - 1) return undefined;
-  return nodes.find(({ report }) => {
-    const changes = report?.stats.events.flatMap((each) => (each.type === 'role' && each.term === term ? each : []));
-    // Only a transfer skips the pre-vote (dissertation 3.10).
-    const skippedPreVote = changes?.some((each) => each.previous === 'follower' && each.role === 'candidate');
-    return skippedPreVote && changes?.some(({ role }) => role === 'leader');
-  });
 }
 
 /** A node that truncates its log reports the configuration that it returns to. */

@@ -21,8 +21,6 @@ export class ClusterEventHistory {
       const key = getEventKey(event);
       // An event names no node once the nodes have forgotten the previous configuration. Keep the text that does.
       if (event.node === '' && this.#eventsByKey.get(key)?.node) continue;
-      // Only the new leader's events show a transfer, and it loses them when it exits.
-      if (this.#eventsByKey.get(key)?.isTransfer) continue;
       // Several nodes may report the same event. Keep the earliest time.
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
       this.#eventsByKey.set(key, { ...event, atMs });

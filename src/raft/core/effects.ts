@@ -140,6 +140,8 @@ export type CoreEvent =
       readonly previous: Role;
       readonly term: Term;
       readonly reason: string;
+      /** Set if a leader steps down during a transfer: the node that it has asked to campaign. */
+      readonly transferTarget?: NodeId;
     }
   | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
   // This node has received the entries through `index` again, after truncating them: see `HardState.abstainThrough`.

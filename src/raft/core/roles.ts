@@ -124,9 +124,10 @@ export function becomeLeader(draft: Draft): void {
 }
 
 function enterRole(draft: Draft, role: Role, reason: string): void {
-  const previous = draft.state.role;
+  const { role: previous, transfer } = draft.state;
   draft.state.role = role;
-  draft.events.push({ type: 'role', role, previous, term: draft.state.currentTerm, reason });
+  const targetField = previous === 'leader' && transfer?.sentMs != null && { transferTarget: transfer.target };
+  draft.events.push({ type: 'role', role, previous, term: draft.state.currentTerm, reason, ...targetField });
 }
 
 function describeStepDown(reason: StepDownReason): string {

@@ -79,55 +79,6 @@ it('a node that died or restarted was a follower while the leader heard from it'
   ]);
 });
 
-function won(wonTerm: number): ServiceEvent {
-  return { type: 'role', atMs: toMs(-20), term: term(wonTerm), previous: 'candidate', role: 'leader', reason: '' };
-}
-
-it.each([
-  ['follower', 'transferred leadership to node1', false],
-  ['pre-candidate', 'stepped down: newer term', true],
-] as const)('a leader whose successor campaigned as a %s %s', (previous, message, hasLostContact) => {
-  const change = { type: 'role', atMs: toMs(-9), term: term(2), reason: 'newer term' } as const;
-  const elected = { type: 'leader', atMs: toMs(-8), term: term(2), leaderId: nodeId('1') } as const;
-  const campaign: ServiceEvent[] = [
-    { ...change, previous, role: 'candidate' },
-    { ...change, previous: 'candidate', role: 'leader' },
-  ];
-
-  const overview = overviewOf({
-    1: { stats: { events: [...campaign, elected] } },
-    2: { stats: { events: [won(1), { ...change, previous: 'leader', role: 'follower' }, elected] } },
-  });
-
-  expect(overview.events.at(-1)).toMatchObject({ node: 'node2', message });
-  const periods = overview.nodes.flatMap((node) => reconstructPeriods(node, overview));
-  expect(periods.some(({ phase }) => phase === 'no-contact')).toBe(hasLostContact);
-});
-
-it('a leader does not get credit for a transfer to itself, or for one in a later term', () => {
-  const change = { type: 'role', atMs: toMs(-9), term: term(3), reason: 'why' } as const;
-  const campaign: ServiceEvent[] = [{ ...change, atMs: toMs(-21), previous: 'follower', role: 'candidate' }, won(3)];
-  const stepDown = { ...change, previous: 'leader', role: 'follower' } as const;
-
-  const { events } = overviewOf({
-    1: { stats: { events: [...campaign, stepDown] } },
-    2: { stats: { events: [won(1), stepDown] } },
-  });
-
-  expect(events.map(({ message }) => message)).toEqual(['stepped down: why', 'stepped down: why']);
-});
-
-it('a transfer whose target does not win is a plain step-down', () => {
-  const change = { type: 'role', atMs: toMs(-9), term: term(2), reason: 'why' } as const;
-
-  const { events } = overviewOf({
-    1: { stats: { events: [{ ...change, previous: 'follower', role: 'candidate' }] } },
-    2: { stats: { events: [won(1), { ...change, previous: 'leader', role: 'follower' }] } },
-  });
-
-  expect(events.map(({ message }) => message)).toEqual(['stepped down: why']);
-});
-
 it('a dead node was last heard from at the latest time that any peer knows', () => {
   const peer = { id: nodeId('3'), roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
   const findSinceMs = (followerStats: Partial<ServiceStats>) => {

@@ -94,13 +94,13 @@ it('lists a configuration once, with the best text that it has had', () => {
   ]);
 });
 
-it('lists a step-down once, as a transfer if any poll showed that', () => {
+it('lists a step-down once, although only a later poll shows that it was a transfer', () => {
   const seen = new ClusterEventHistory();
   const event = { atMs: START_MS, node: 'node2', type: 'role', message: 'stepped down' } as const;
   seen.update(at(0, [event]));
-  seen.update(at(1, [{ ...event, message: 'transferred leadership', isTransfer: true }]));
+  const transfer = { ...event, message: 'transferred leadership', isTransfer: true };
 
-  expect(told(seen.update(at(2, [event])))).toEqual(['0 node2 transferred leadership']);
+  expect(told(seen.update(at(1, [transfer])))).toEqual(['0 node2 transferred leadership']);
 });
 
 it.each([

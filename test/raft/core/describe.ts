@@ -139,8 +139,10 @@ function describeCommand(command: Uint8Array): string {
 
 function describeEvent(event: CoreEvent): string {
   switch (event.type) {
-    case 'role':
-      return `becomes ${event.role} in term ${event.term}: ${event.reason}`;
+    case 'role': {
+      const transferText = event.transferTarget === undefined ? '' : ` (transferring to ${event.transferTarget})`;
+      return `becomes ${event.role} in term ${event.term}: ${event.reason}${transferText}`;
+    }
     case 'leader':
       return `sees leader ${event.leaderId} in term ${event.term}`;
     case 'outdated':

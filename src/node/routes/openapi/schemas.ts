@@ -135,6 +135,7 @@ const serviceEvent = object<ServiceEvent>({
   previous: optional(role),
   term: optional(integer),
   reason: optional(string),
+  transferTarget: optional(string),
   leaderId: optional(string),
   index: optional(integer),
   voters: optional(array(string)),

@@ -26,6 +26,7 @@ import {
   type ObservedNode,
 } from '../observation.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
+import { isTransferTerm } from '../transfers.ts';
 import { canVote, findLargestVoterGroup, findVoterSetWithoutQuorum, isMajority } from '../voter-groups.ts';
 import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './data-integrity-rules.ts';
@@ -222,13 +223,15 @@ export function findMissingLeader(observation: Observation, diagnosed: ReadonlyS
   return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
 }
 
-/** Returns the number of leaders elected in the last minute, or 0 if that is too few to be a problem. */
+/** Returns the number of unplanned leader changes in the last minute, or 0 if that is too few to be a problem. */
 export function countFrequentElections({ nodes }: Observation): number {
   const recentEvents = nodes
     .filter(isRunning)
     .flatMap(({ report: { stats } }) => stats.events.filter(({ atMs }) => atMs > stats.atMs - MINUTE_MS));
   const terms = new Set(recentEvents.flatMap((event) => (event.type === 'leader' ? event.term : [])));
-  return terms.size < FREQUENT_ELECTIONS_PER_MINUTE ? 0 : terms.size;
+  const eventsByNode = nodes.map(({ report }) => report?.stats.events ?? []);
+  const count = [...terms].filter((term) => !isTransferTerm(term, eventsByNode)).length;
+  return count < FREQUENT_ELECTIONS_PER_MINUTE ? 0 : count;
 }
 
 export function findFrequentElections(observation: Observation): readonly Finding[] {

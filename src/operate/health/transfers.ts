@@ -1,0 +1,30 @@
+// Tells a planned leadership transfer (dissertation 3.10) from an election that a failure caused.
+
+import type { NodeId } from '../../raft/model/brands.ts';
+import type { ServiceEvent } from '../../raft/stats.ts';
+
+type NodeEvents = readonly ServiceEvent[];
+type RoleChange = Extract<ServiceEvent, { type: 'role' }>;
+
+/** Returns the node that took over, if a leader stepped down during a transfer and then saw its target win. */
+export function findTransferTarget({ term, transferTarget }: RoleChange, events: NodeEvents): NodeId | undefined {
+  const leaderId = events.filter((each) => each.type === 'leader').find((each) => each.term === term)?.leaderId;
+  return leaderId === transferTarget ? leaderId : undefined;
+}
+
+/** Whether the leader of `term` took over in a planned transfer. */
+export function isTransferTerm(term: number, eventsByNode: readonly NodeEvents[]): boolean {
+  let hasSkippedPreVote = false;
+  for (const events of eventsByNode) {
+    const changes = events.filter((each) => each.type === 'role');
+    const wonIndex = changes.findIndex((each) => each.role === 'leader' && each.term === term - 1);
+    const stepDown = wonIndex === -1 ? undefined : changes[wonIndex + 1];
+    // Only the previous leader knows whether it planned the transfer: it also hands over if its disk stalls.
+    if (stepDown !== undefined) return findTransferTarget(stepDown, events) !== undefined;
+    hasSkippedPreVote ||= changes.some(
+      (each) => each.term === term && each.previous === 'follower' && each.role === 'candidate',
+    );
+  }
+  // The previous leader has lost its events in an exit. A node skips the pre-vote only if a leader asks it to.
+  return hasSkippedPreVote;
+}
