@@ -186,9 +186,10 @@ export class Server implements RaftService {
     return await this.#requireRunning().requests.changeConfiguration(readMembershipRequest(request), options);
   }
 
-  async transferLeadership(target: NodeId | null = null, options: RequestOptions = {}): Promise<TransferResult> {
+  async transferLeadership(target: NodeId | null, options: RequestOptions = {}): Promise<TransferResult> {
+    // Plain JavaScript may omit the target.
     return await this.#requireRunning().requests.transferLeadership(
-      target === null ? null : readNodeId(target),
+      target == null ? null : readNodeId(target),
       options,
     );
   }
