@@ -306,9 +306,12 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
 /** Reports lost data before any missing flag, which would make the node look new. */
 async function requireNodeFiles(dataDir: string): Promise<void> {
   if (!(await hasNoNodeFiles(dataDir))) return;
-  const rejoin = `If the data is lost, run raft config remove ID on another node. Then: ${suggestJoinCommand(undefined, dataDir)}`;
   throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
-    suggestions: ['Check that this is the right directory, and that its disk is mounted.', rejoin],
+    suggestions: [
+      'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
+      'raft config remove ID   # on another node',
+      suggestJoinCommand(undefined, dataDir),
+    ],
   });
 }
 
