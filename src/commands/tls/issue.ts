@@ -22,7 +22,7 @@ export class TlsIssue extends BaseCommand {
   static override description =
     prose`Writes one file with the private key, the certificate and the CA certificate. Pass the file with --tls; client
 commands also read its path from RAFT_TLS. The read role allows reads, the write role adds writes, and the admin role
-adds membership changes, leadership transfers, stop reservations and raft upgrade finish. The log records the client's
+adds membership changes, leadership transfers, node reservations and raft upgrade finish. The log records the client's
 name with each write. Clients that cannot use a certificate can send a token instead, in the header "Authorization:
 Bearer TOKEN".`;
 
