@@ -12,6 +12,7 @@ it.each([
   ['key == "staging/web"', '31 76 85'],
   ['key == "staging/app/db"', '16 17'],
   ['op == "register" && key != "web"', '92'],
+  ['op == "stop" && key != "staging/web"', '69 79'],
   ['op == "revert"', '45'],
   ['op == "stop"', '69 76 79'],
   ['op == "purge"', '82 85'],

@@ -55,15 +55,16 @@ export class EntryVariables {
 
   /**
    * Returns one set of variables for each key that an entry changes. A range delete does not list its keys, so it
-   * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. Nomad's keys
-   * also match as NAMESPACE/KEY. For a native transaction, the variables of the entry as a whole come first.
+   * yields its first key and those `candidateKeys` (the strings in the condition) that lie in its range. A key of Nomad
+   * is NAMESPACE/KEY if the condition names it so. For a native transaction, the whole entry's variables come first.
    */
   static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryVariables[] {
     const wholeEntryValues = new EntryVariables(entry);
     const keyChanges = entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand());
     const changes = keyChanges.concat(entry.foreign?.payload.nomad?.jobChanges ?? []).flatMap((change) => {
-      const otherKeys = candidateKeys.filter((key) => change.isInDeletedRange?.(key) ?? key === qualifyKey(change));
-      return [change, ...otherKeys.map((key) => ({ ...change, key }))];
+      const ownKey = candidateKeys.find((key) => key === qualifyKey(change)) ?? change.key;
+      const keysInRange = candidateKeys.filter((key) => change.isInDeletedRange?.(key));
+      return [ownKey, ...keysInRange].map((key) => ({ ...change, key }));
     });
     const changeValues = changes.map((change) => new EntryVariables(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];
