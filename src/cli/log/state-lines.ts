@@ -54,8 +54,10 @@ export function formatStateHeading(
 ): string {
   // Only Nomad has objects, and it calls its keys variables.
   const noun = objects.length > 0 ? 'variable' : 'key';
-  if (index === 0n && revision === undefined) return 'No keys exist before the first entry.';
-  const position = revision === undefined ? `as of index ${index} (term ${term})` : `as of revision ${revision}`;
+  if (index === 0n && revision === undefined && keyCount === 0) return 'No keys exist before the first entry.';
+  // A salvaged or newly restored database has keys, but no index.
+  const indexText = index === 0n ? 'in this database' : `as of index ${index} (term ${term})`;
+  const position = revision === undefined ? indexText : `as of revision ${revision}`;
   if (keyCount === 0) return `No ${noun}s ${position}.`;
   if (prefix !== '') {
     const matchText = `${matchCount} of ${pluralize(keyCount, noun)} ${matchCount === 1 ? 'starts' : 'start'}`;
