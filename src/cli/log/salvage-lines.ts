@@ -112,7 +112,7 @@ function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
 
 function listWarnings(report: SalvageReport): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
-  const { replacedLeaseCount, uncommittedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
+  const { replacedLeaseCount, correctedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
   const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => groupDigits(each ?? 0));
   const places = lostRanges.length > 1 ? ` (${groupDigits(lostRanges.length)} lost ranges)` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
@@ -120,6 +120,8 @@ function listWarnings(report: SalvageReport): readonly string[] {
     ...damagedBackups.map(
       (name) => `The SHA-256 of ${name} is wrong, so any value that only this file has may be damaged.`,
     ),
+    correctedCount > 0 &&
+      `${countNoun(correctedCount, 'key is', 'keys are')} corrupt in a database or backup. The log or the other copies supplied the correct data.`,
     uncheckedCount > 0 &&
       `${countNoun(uncheckedCount, 'value has', 'values have')} no checksum and no second copy, so corruption may go undetected.`,
     lostRanges.length > 0 &&
@@ -129,8 +131,10 @@ function listWarnings(report: SalvageReport): readonly string[] {
         `The log in ${path} does not follow on from any of the given databases or backups. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
     `Writes after revision ${groupDigits(revision)} may be missing: the most recent writes can be lost without a trace.`,
-    uncommittedCount > 0 &&
-      `The backup leaves out ${countNoun(uncommittedCount, 'log entry', 'log entries')} that the cluster may not have committed.`,
+    ...report.uncommitted.map(
+      (end) =>
+        `The backup leaves out ${countNoun(Number(end.last - end.first) + 1, 'log entry', 'log entries')} that may have been acknowledged. To write the changes again, list them before you restore: raft log inspect ${quoteShellArg(end.path)} --from ${end.first}`,
+    ),
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&
       'Users and roles are lost, so the restored cluster is open: anyone who reaches it can read and write all keys.',

@@ -45,7 +45,8 @@ export interface Findings extends Verdicts, LastSettings {
   readonly detachedLogs: readonly string[];
   /** The backups whose SHA-256 is wrong. */
   readonly damagedBackups: readonly string[];
-  readonly uncommittedCount: number;
+  /** The ends of logs that no log shows as committed. */
+  readonly uncommitted: readonly NonNullable<SurveyedLog['uncommitted']>[];
 }
 
 interface Tools {
@@ -93,6 +94,7 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     });
   const intactRoots = roots.filter((root) => !hasGap(verdicts.holes, toPosition(root.scheduledCompaction + 1)));
   const saved = [...roots, ...(parts.some(({ isFromBirth }) => isFromBirth) ? [EMPTY_SETTINGS] : [])];
+  const nextIndex = parts.map(({ survey }) => survey.last).reduce(maxBigInt, 0n) + 1n;
   return {
     ...verdicts,
     ...findLastSettings(
@@ -107,7 +109,9 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     contradictedLogs: [...new Set(contradicted.map(({ location }) => location.path))],
     detachedLogs: detached.map(({ path }) => path),
     damagedBackups: files.filter(({ file }) => file.hasWrongHash).map(({ file }) => file.name),
-    uncommittedCount: Math.max(0, ...logs.map(({ uncommittedCount }) => uncommittedCount)),
+    uncommitted: logs.flatMap(({ uncommitted: end }) =>
+      end === undefined || end.last < nextIndex ? [] : { ...end, first: maxBigInt(end.first, nextIndex) },
+    ),
   };
 }
 

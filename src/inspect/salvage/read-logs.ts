@@ -23,8 +23,8 @@ export interface SurveyedLog {
   readonly clusterId: unknown;
   /** Empty if neither the database nor the log shows all of them. The member that has this log comes first. */
   readonly members: readonly ForeignMember[];
-  /** How many entries at the end are left out, because the cluster may never have committed them. */
-  readonly uncommittedCount: number;
+  /** The entries at the end that are left out, because the cluster may never have committed them. */
+  readonly uncommitted: { readonly path: string; readonly first: bigint; readonly last: bigint } | undefined;
 }
 
 /** What the database beside a log knows. */
@@ -53,10 +53,10 @@ export async function surveyLog(location: LogLocation, applied: Applied, onProgr
   // An only member commits whatever it has written, although it records that later.
   const isAlone = current.length === 1 && knownThrough >= lastIndex;
   const parts: LogPart[] = [];
-  let uncommittedCount = 0;
+  let uncommitted: SurveyedLog['uncommitted'];
   await visitEntries(location, onProgress, (entry) => {
     if (!isAlone && entry.index > committedThrough && entry.index > applied.index) {
-      uncommittedCount++;
+      uncommitted = { path: location.path, first: uncommitted?.first ?? entry.index, last: entry.index };
       return;
     }
     const isFromBirth = entry.index === 1n && startsFromNonEmptyState !== true;
@@ -64,7 +64,7 @@ export async function surveyLog(location: LogLocation, applied: Applied, onProgr
       parts.push({ location, survey: new LogSurvey(entry.index), isFromBirth });
     parts.at(-1)?.survey.add(entry);
   });
-  return { parts, clusterId: findFact(facts, 'cluster'), members: current, uncommittedCount };
+  return { parts, clusterId: findFact(facts, 'cluster'), members: current, uncommitted };
 }
 
 /** Decoding an entry is slow, and a change of members is short. */

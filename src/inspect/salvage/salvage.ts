@@ -49,7 +49,7 @@ export interface DoubtfulKey {
 export interface SalvageReport
   extends Pick<
     Findings,
-    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommittedCount'
+    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommitted'
   > {
   /** Keys that nothing up to `revision` can have changed. */
   readonly certainCount: number;
@@ -58,6 +58,8 @@ export interface SalvageReport
   listExposedKeys(): Iterable<Omit<DoubtfulKey, 'doubts' | 'kept'>>;
   /** How many certain or exposed keys have a value that neither a checksum nor a second file confirms. */
   readonly uncheckedCount: number;
+  /** How many of them differ in one file from the log, or from most other copies. */
+  readonly correctedCount: number;
   readonly doubtfulKeys: readonly DoubtfulKey[];
   /** The revisions whose changes are lost, all or some. Both ends are included. */
   readonly lostRanges: readonly { readonly first: number; readonly last: number }[];
@@ -118,6 +120,7 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
     },
     uncheckedCount: intact.filter(({ record, isInSeveralFiles }) => record.quality === 'plain' && !isInSeveralFiles)
       .length,
+    correctedCount: intact.filter(({ hasWrongCopy }) => hasWrongCopy).length,
     doubtfulKeys,
     replacedLeaseCount: leases.size - findings.leases.size,
   };
@@ -140,7 +143,7 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
     contradictedLogs: findings.contradictedLogs,
     detachedLogs: findings.detachedLogs,
     damagedBackups: findings.damagedBackups,
-    uncommittedCount: findings.uncommittedCount,
+    uncommitted: findings.uncommitted,
   } as const;
 }
 

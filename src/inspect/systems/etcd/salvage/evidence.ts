@@ -67,6 +67,8 @@ export interface KeyVerdict {
   /** A lost change from this position on may have been one of this key. */
   readonly exposedFrom: Position;
   readonly isInSeveralFiles?: boolean;
+  /** Whether a copy of the change looks intact, but differs from `record`. */
+  readonly hasWrongCopy?: boolean;
 }
 
 export interface Verdicts {
@@ -178,14 +180,16 @@ class Judge {
     const wasCompacted = this.#countStretchesAt(record.position) > group.length;
     if (wasCompacted && mayBeDeleted && !mayBeReplaced) return gone;
     const twins = group.filter((copy) => isSound(copy) && isSameChange(copy, record));
-    const isDisputed = 2 * twins.length <= group.filter(isSound).length || twins.every(({ file }) => file.hasWrongHash);
+    const soundCount = group.filter(isSound).length;
+    const isDisputed = 2 * twins.length <= soundCount || twins.every(({ file }) => file.hasWrongHash);
     const doubts = [
       ...(mayBeDeleted || wasCompacted ? ['deleted' as const] : []),
       ...(mayBeReplaced ? ['outdated' as const] : []),
       ...(record.quality === 'suspect' || (record.quality === 'plain' && isDisputed) ? ['unconfirmed' as const] : []),
     ];
     const isInSeveralFiles = twins.some(({ file }) => file.path !== record.file.path);
-    return { record, exists: true, doubts: doubts.length === 0 ? NO_DOUBTS : doubts, exposedFrom, isInSeveralFiles };
+    const [hasWrongCopy, sharedDoubts] = [twins.length < soundCount, doubts.length === 0 ? NO_DOUBTS : doubts];
+    return { record, exists: true, doubts: sharedDoubts, exposedFrom, isInSeveralFiles, hasWrongCopy };
   }
 
   #countStretchesAt(position: Position): number {
