@@ -12,6 +12,7 @@ import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
+import { renderRecovery } from '../../cli/log/recovery-lines.ts';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/report/diff.ts';
@@ -20,13 +21,13 @@ import {
   chooseRecoverySource,
   type ExaminedLog,
   examineLog,
-  type RecoveryChoice,
+  hasEtcdDatabase,
 } from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
-import { createUsageError, getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, getExitCode, RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
@@ -38,7 +39,8 @@ export class LogDiff extends LogCommand {
 known to be committed. For raft's own logs, the commit index is in the data directory, not in the log files. Consul,
 Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they have different committed entries, or
 different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
-nothing to compare, as with two older segments that do not overlap. Safe to run on live nodes.
+nothing to compare, as with two older segments that do not overlap. With --alone, it is 65 if the member's files allow no
+safe recovery. Safe to run on live nodes.
 
 With --keys, lists the keys that differ between two members or two points in time. Either side can also be a backup of
 etcd, Consul, Nomad or Vault. To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise,
@@ -100,7 +102,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     }
     if (new Set(names).size < names.length)
       throw createUsageError('The same log was given twice.', ['Name each log once.']);
-    const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
+    const { logs, namesWithoutLog, failure } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     // A log file does not show whether the member's other files are intact, or whether it was removed.
     if (flags.alone && !isDirectory(await resolveLogPath(firstName, flags.dir)))
@@ -114,6 +116,8 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     this.warnIfSecretsShown(flags, masker);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const recoveryChoice = await chooseRecoverySource(servers, summary, namesWithoutLog);
+    const nextSteps = renderRecovery(recoveryChoice, flags.alone ? firstName : undefined);
+    if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions: nextSteps });
     const json = {
       // The summary, plus the deprecated keys that scripts may still read.
       ...(await addLegacyDiffKeys(summary, logs)),
@@ -121,9 +125,9 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
     };
-    const nextSteps = this.#renderNextSteps(recoveryChoice, flags.alone ? firstName : undefined);
-    this.printResult(json, () => [renderDiffSummary(summary), ...nextSteps].join('\n'));
-    const failureCode = flags.alone && recoveryChoice.best === undefined ? 'damaged' : findFailureCode(summary);
+    const advice = nextSteps.length === 0 ? [] : ['', ...nextSteps.map((line) => this.rewriteSuggestedCommands(line))];
+    this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
+    const failureCode = flags.alone && json.continueWith === null ? 'damaged' : findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }
 
@@ -142,39 +146,6 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     this.printResult({ type: 'summary', before, after, ...counts }, () => renderKeyDiffSummary(states, counts));
     this.warnIfSecretsShown(flags, masker);
     if (Object.values(counts).some((count) => count > 0)) this.exit(getExitCode('answered-no'));
-  }
-
-  /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged logs. */
-  #renderNextSteps({ best, damagedServers, newerServers }: RecoveryChoice, onlyLog?: string): readonly string[] {
-    const suggestVerify = (log: string) =>
-      `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`;
-    const verifyCommands = damagedServers.map(suggestVerify);
-    if (best === undefined && onlyLog !== undefined)
-      return ['', 'These files allow no safe recovery. To see why:', suggestVerify(onlyLog)];
-    if (best === undefined)
-      return damagedServers.length === 0
-        ? []
-        : ['', 'None of these servers can start from its files. To see why:', ...verifyCommands];
-    const { log, command, notes, isRestore } = best;
-    const action = isRestore
-      ? `restore the state of ${log}, which has the newest intact database`
-      : `continue with ${log}`;
-    const heading =
-      newerServers.length === 0
-        ? [`If most members are lost, ${action}:`]
-        : [
-            `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
-            `As a last resort, if most members are lost and you accept losing these entries, ${action}:`,
-          ];
-    return [
-      '',
-      ...heading,
-      ...(command === '' ? [] : command.split('\n')).map((line) => `  ${this.rewriteSuggestedCommands(line)}`),
-      ...notes,
-      ...(damagedServers.length === 0
-        ? []
-        : [`To see what is wrong with ${damagedServers.join(', ')}:`, ...verifyCommands]),
-    ];
   }
 
   /** Compares the logs. If `masker` is given, also prints the entries that differ, with their secrets masked. */
@@ -200,7 +171,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     });
   }
 
-  /** Locates the named logs. Skips directories without a usable log, but throws if fewer than two logs then remain. */
+  /** Locates the named logs. Skips directories without a usable log, but fails if fewer than two logs then remain. */
   async #findLogs(names: readonly string[], dir: string | undefined): Promise<FoundLogs> {
     const logs: NamedLog[] = [];
     const failures = new Map<string, RaftError>();
@@ -214,10 +185,12 @@ cluster at their newest common revision. The exit code is 3 if there are differe
         failures.set(name, failure);
       }
     }
-    const [firstFailure] = failures.values();
-    if (firstFailure !== undefined && logs.length < 2) throw firstFailure;
+    const [failure] = logs.length < 2 ? failures.values() : [];
+    const namesWithoutLog = [...failures.keys()];
+    if (failure !== undefined && !namesWithoutLog.some(hasEtcdDatabase)) throw failure;
+    if (failure !== undefined) return { logs, namesWithoutLog, failure };
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
-    return { logs, namesWithoutLog: [...failures.keys()] };
+    return { logs, namesWithoutLog };
   }
 }
 
@@ -233,6 +206,8 @@ interface FoundLogs {
   readonly logs: readonly NamedLog[];
   /** The arguments that name a directory without a usable log. */
   readonly namesWithoutLog: readonly string[];
+  /** Set if there are too few logs to compare, but a database of etcd may still allow a recovery. */
+  readonly failure?: RaftError;
 }
 
 function isDirectory(path: string): boolean {

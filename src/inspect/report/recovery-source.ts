@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
-import { maxBigInt } from '../../lib/math.ts';
+import { compareBigInts, maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { createLogSource } from '../source/create-source.ts';
@@ -26,6 +26,8 @@ export interface RecoverySource {
   readonly command: string;
   /** What is lost and, if there is no command, what to do instead. */
   readonly notes: readonly string[];
+  /** Lines of advice to follow before the command. */
+  readonly firstSteps?: readonly string[];
   /** Set if the command restores a saved state, because no intact server is as up to date. */
   readonly isRestore?: true;
 }
@@ -37,6 +39,8 @@ export interface RecoveryChoice {
   readonly damagedServers: readonly string[];
   /** The damaged servers with entries that `best` lacks and that may have been acknowledged. */
   readonly newerServers: readonly string[];
+  /** Set if a repair or a salvage keeps more than `best`: the damaged server with the newest data, and the steps. */
+  readonly rescue?: { readonly log: string; readonly steps: readonly string[] } | undefined;
 }
 
 export interface ExaminedLog extends ServerLog {
@@ -78,7 +82,8 @@ export async function chooseRecoverySource(
 ): Promise<RecoveryChoice> {
   const format = logs[0]?.location.segments[0].format;
   const canRecover = format !== undefined || logs.every(({ location }) => getDataDirectory(location) !== undefined);
-  if (!canRecover || summary.newest.length === 0) return { best: undefined, damagedServers: [], newerServers: [] };
+  if (!canRecover || (logs.length > 0 && summary.newest.length === 0))
+    return { best: undefined, damagedServers: [], newerServers: [] };
   const discardsUncommitted = format?.quorumLossRecovery?.discardsUncommitted === true;
   const candidates = logs.map((log, logNumber) => toCandidate(log, summary, logNumber));
   const damaged = format === undefined ? [] : candidates.filter(({ isUsable }) => !isUsable);
@@ -95,26 +100,48 @@ export async function chooseRecoverySource(
     )
       bestServer = candidate;
   }
-  if (newestSavedState !== undefined && newestSavedState.appliedIndex > (bestServer?.commitIndex ?? 0n)) {
-    const { logName, commands, appliedIndex } = newestSavedState;
-    const notes = [`Writes after entry ${appliedIndex} are lost.`];
-    const newerServers = damaged.filter(({ commitIndex }) => commitIndex > appliedIndex).map(({ log }) => log.name);
-    return {
-      best: { log: logName, command: commands.join('\n'), notes, isRestore: true },
-      damagedServers,
-      newerServers,
-    };
+  const keptIndex = maxBigInt(newestSavedState?.appliedIndex ?? 0n, bestServer?.commitIndex ?? 0n);
+  const ahead = damaged.filter(({ commitIndex }) => commitIndex > keptIndex);
+  const salvageable = [...logs.map(({ name }) => name), ...directoriesWithoutLog.filter(hasEtcdDatabase)];
+  const rescue = suggestRescue(ahead, salvageable);
+  if (newestSavedState !== undefined && keptIndex > (bestServer?.commitIndex ?? 0n)) {
+    const { logName: log, commands } = newestSavedState;
+    const loss = describeLoss(keptIndex, candidates);
+    const best: RecoverySource = { log, command: commands.join('\n'), ...loss, isRestore: true };
+    return { best, damagedServers, newerServers: ahead.map((each) => each.log.name), rescue };
   }
-  if (bestServer === undefined) return { best: undefined, damagedServers, newerServers: [] };
-  const { commitIndex, lastPosition } = bestServer;
-  const newerServers = damaged
-    .filter((each) =>
-      discardsUncommitted ? each.commitIndex > commitIndex : isNewerPosition(each.lastPosition, lastPosition),
-    )
-    .map(({ log }) => log.name);
+  if (bestServer === undefined) return { best: undefined, damagedServers, newerServers: [], rescue };
+  const { lastPosition } = bestServer;
+  const newer = discardsUncommitted
+    ? ahead
+    : damaged.filter((each) => isNewerPosition(each.lastPosition, lastPosition));
+  const newerServers = newer.map(({ log }) => log.name);
   for (const path of format?.library === 'hashicorp/raft' ? directoriesWithoutLog : [])
     if (await hasStateAfter(path, lastPosition)) newerServers.push(path);
-  return { best: suggestRecovery(bestServer, candidates), damagedServers, newerServers };
+  return { best: suggestRecovery(bestServer, candidates), damagedServers, newerServers, rescue };
+}
+
+function suggestRescue(damaged: readonly Candidate[], allNames: readonly string[]): RecoveryChoice['rescue'] {
+  const newestFirst = damaged.toSorted((a, b) => compareBigInts(b.commitIndex, a.commitIndex));
+  const log = newestFirst.find((each) => each.log.outcome?.suggestRescue)?.log;
+  const steps = log?.outcome?.suggestRescue?.(allNames.filter((name) => name !== log.name).map(quoteShellArg));
+  return log && steps && { log: log.name, steps };
+}
+
+export function hasEtcdDatabase(dataDirectory: string): boolean {
+  return existsSync(join(dataDirectory, 'member/snap/db'));
+}
+
+/** A member of etcd learns of a commit after the client does, so its last entries may have been acknowledged. */
+function describeLoss(keptIndex: bigint, all: readonly Candidate[]): Pick<RecoverySource, 'notes' | 'firstSteps'> {
+  const notes = [`Writes after entry ${keptIndex} are lost.`, 'The values in its database were not checked.'];
+  const newest = all.find((one) => !all.some((other) => isNewerPosition(other.lastPosition, one.lastPosition)));
+  if (newest?.lastPosition === undefined || newest.lastPosition.index <= keptIndex) return { notes };
+  const firstSteps = [
+    `Entries after ${keptIndex} may have been acknowledged, but the recovery below drops them. List them first, so that you can write them again:`,
+    `  raft log inspect ${quoteShellArg(newest.log.name)} --from ${keptIndex + 1n}`,
+  ];
+  return { notes, firstSteps };
 }
 
 function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: readonly Candidate[]): RecoverySource {
@@ -126,9 +153,8 @@ function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: rea
     return { log: name, command: `raft recover plan ${names}`, notes: [] };
   }
   if (format.quorumLossRecovery !== undefined) {
-    const notes = [`Writes after entry ${commitIndex} are lost.`];
     const command = log.outcome?.asOnlyMember?.commands.join('\n');
-    return { log: name, command: command ?? '', notes };
+    return { log: name, command: command ?? '', ...describeLoss(commitIndex, all) };
   }
   const others = all.flatMap((each) => each.log.survivor ?? []);
   const { command, notes } = suggestPeersRecovery(survivor, others, format.system === 'raft-wal');

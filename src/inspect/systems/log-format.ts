@@ -138,6 +138,8 @@ export interface StartupDiagnosis {
   readonly restorable?: RestorableState | undefined;
   /** Set if the server's own data is good: the last entry that it keeps as the only member, and the commands for that. */
   readonly asOnlyMember?: RestorableState | undefined;
+  /** Returns the steps that recover the most from a damaged server, together with the data directories of others. */
+  readonly suggestRescue?: ((otherQuotedPaths: readonly string[]) => readonly string[]) | undefined;
 }
 
 export interface DatabaseDiskUsage {
@@ -242,6 +244,11 @@ export interface ForeignFormat {
   readonly quorumLossRecovery?: QuorumLossRecovery;
   /** Checks the log against the server's other files, and predicts whether the server would start. */
   diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
+}
+
+/** Returns a command that fails if `quotedPath` exists, which the commands after it create. */
+export function formatRefuseRepeat(quotedPath: string): string {
+  return `{ test ! -e ${quotedPath} || ! echo 'These commands have already run. For new advice, run raft again.'; }`;
 }
 
 /** Returns the first of `name`, `name2`, `name3` … that is not in `takenNames`. */

@@ -70,7 +70,10 @@ describe('the server to continue with', () => {
     const facts = [{ name: 'consistentIndex', value: '9999' }];
     const outcome = { ok: true, advice: [], states: [{ file: 'db', ok: true, facts, problems: [] }] };
     const { best } = await compare([member, { ...member, name: 'ahead', outcome }]);
-    expect(best).toMatchObject({ log: 'ahead', notes: ['Writes after entry 9999 are lost.'] });
+    expect(best).toMatchObject({
+      log: 'ahead',
+      notes: ['Writes after entry 9999 are lost.', expect.stringContaining('not checked')],
+    });
   });
 });
 
@@ -78,8 +81,9 @@ describe('the command that writes peers.json', () => {
   it('checks that the server is stopped, and keeps a copy, before it writes', async () => {
     const { best } = await compare([N1, N3]);
     const steps = best?.command.replaceAll(`${join(dir.path, N1)}/server/`, '').split('\n');
-    expect(steps?.slice(1, 6)).toEqual([
+    expect(steps?.slice(1, 7)).toEqual([
       `peers=${N1_PEERS} &&`,
+      expect.stringMatching(/test ! -e before-recovery .* have already run/),
       '  flock --verbose -n 0 < raft/raft.db &&',
       '  mkdir before-recovery &&',
       '  cp -a raft before-recovery/ &&',

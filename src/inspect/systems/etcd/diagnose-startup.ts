@@ -52,8 +52,11 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];
     return { stateReports, ...describeStartup(memberFiles, context), advice, asOnlyMember };
   }
+  const rebuild = suggestRebuild(context, memberFiles, log);
+  const suggestRescue = (others: readonly string[]) =>
+    rebuild.length > 0 ? rebuild : suggestRestore('If most members are lost, stop them all and', context, others);
   const remedySteps = {
-    replace: [...suggestRebuild(context, memberFiles, log), ...suggestMemberReplacement(context)],
+    replace: [...rebuild, ...suggestMemberReplacement(context)],
     'add again': ['To rebuild it from the other members:', ...indent(rejoin)],
     'free space': suggestFreeingSpace(context),
     none: [],
@@ -64,6 +67,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     advice: [...(failure?.notes ?? []), ...remedySteps, ...suggestDisarming(context, memberFiles)],
     // `add again` means that the member was removed. Its database no longer lists it, so do not offer a restore.
     restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(context),
+    suggestRescue: failure?.remedy === 'add again' ? undefined : memberFiles && suggestRescue,
     asOnlyMember: failure?.isIntact && log.ok ? asOnlyMember : undefined,
   };
 }
@@ -126,40 +130,40 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   if (rebuild === undefined || !log.ok || !files?.canRebuild || files.wal.selfRemovalIndex > 0) return [];
   const { database, starts } = files;
   if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
+  const quorumStep = `If most members are lost, it has no quorum after the rebuild. Stop it again, and run \`raft log diff --alone ${context.dataDirectory}\`.`;
   return [
     'Its log is intact from entry 1, so let etcd rebuild its database from it. No writes are lost:',
     ...indent(rebuild),
-    'Use the steps below only if that fails.',
+    ...(context.members.length === 1 ? [] : [quorumStep]),
+    'Use the steps below only if the rebuild fails.',
   ];
 }
 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {
-  const [restoreText, ...restoreSteps] = suggestRestore(context);
-  if (context.members.length === 1) return [`It is the only member, so ${restoreText}`, ...restoreSteps];
+  if (context.members.length === 1) return suggestRestore('It is the only member, so', context);
   return [
     'If most of the other members are running, they have all the data. Replace this one:',
     ...indent(buildProcedures(context).rejoin),
-    'If most of them are lost, run `raft log diff` on all data directories: another member may have newer data.',
-    `If none does, stop all members and ${restoreText}`,
-    ...restoreSteps,
+    'If most of them are lost, another survivor may have newer data. Compare them with `raft log diff`, unless you already have.',
+    ...suggestRestore('If this is the only survivor, or none has newer data, stop all members and', context),
   ];
 }
 
-/** The first line continues a sentence. A salvage has no history, so it is only for a database that lacks something. */
-function suggestRestore(context: AdviceContext): readonly string[] {
+/** A salvage has no history, so it is only for a database that lacks something. `others` are quoted directories. */
+function suggestRestore(intro: string, context: AdviceContext, others: readonly string[] = []): readonly string[] {
   const { database, commitIndex, members } = context;
   const { restore, restoresBackup } = buildProcedures(context);
   if (!restoresBackup && database?.ok && database.consistentIndex >= commitIndex)
     return [
-      `restore this database. That loses any writes after entry ${database.consistentIndex}:`,
+      `${intro} restore this database. That loses any writes after entry ${database.consistentIndex}:`,
       ...indent(restore),
     ];
   return [
-    'salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.',
-    ...(members.length === 1
+    `${intro} salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.`,
+    ...(members.length === 1 || others.length > 0
       ? []
       : ["  # Also pass copies of the other members' data directories: they fill the gaps."]),
-    ...indent(formatSalvage(context)),
+    ...indent(formatSalvage(context, [context.dataDirectory, ...others])),
     'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
     ...indent(buildProcedures({ ...context, database: undefined }).restore),
   ];

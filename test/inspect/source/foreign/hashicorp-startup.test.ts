@@ -227,6 +227,7 @@ describe('Consul', () => {
     for (const command of commands) paste(command);
     expect(JSON.parse(readFileSync(join(dir.path, 'raft/peers.json'), 'utf8'))).toMatchObject([{ id: survivorId }]);
     expect(readdirSync(dir.path)).toContain('before-recovery');
+    expect(spawnSync('sh', ['-c', commands[0] ?? '']).stdout.toString()).toContain('have already run');
   });
 });
 

@@ -302,7 +302,9 @@ describe('whether a server would start', () => {
       suggestServerReplacement('Vault', { ...names, state: { path: 'vault.db', index: 40n }, lastIndex: 42n }),
     ).toEqual([
       'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, including its log from entry 41 to 42. With Vault stopped:',
-      '  flock --verbose -n 0 < DIR/vault.db && mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
+      expect.stringMatching(
+        /already run.* && flock .* < DIR.vault.db && mkdir DIR.damaged && mv DIR.raft DIR.damaged.$/,
+      ),
       '  # Start Vault.',
       '  vault operator unseal',
     ]);

@@ -146,14 +146,6 @@ describe('a member with a damaged database', () => {
   });
 });
 
-it('the restore of a database that is older than the log names the backup', async () => {
-  await using dir = await TempDir.make();
-  const writer = new WalWriter().begin().snapshot(0, 0).put(1, 1).put(70, 1);
-  await dir.write(WAL, writer.state(1, 70).file());
-  await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
-  expect((await verify(dir.path)).restorable?.commands.join()).toMatch(/entries 62 to 70.*your last backup/);
-});
-
 it.each([
   [60, false],
   [70, true],

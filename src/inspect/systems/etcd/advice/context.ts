@@ -2,7 +2,7 @@
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
-import { type CheckedLog, findFact, findUnusedName, type ServerFiles } from '../../log-format.ts';
+import { type CheckedLog, findFact, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../log-format.ts';
 import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
 
@@ -73,11 +73,10 @@ export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: read
   const text = commands.join('\n');
   const variables = [...new Set(text.match(VARIABLE_PATTERN))];
   const programs = [...new Set(text.match(PROGRAM_PATTERN))];
-  const refuseRepeat = `{ test ! -e ${oldDirectory} || ! echo 'These commands have already run. For new advice, run raft again.'; }`;
   return chainCommands([
     ...variables.map((variable) => (variable.includes('{BACKUP:') ? `ls -d ${variable}` : `: ${variable}`)),
     ...(programs.length === 0 ? [] : [`hash ${programs.join(' ')}`]),
-    ...(text.includes(oldDirectory) ? [refuseRepeat] : []),
+    ...(text.includes(oldDirectory) ? [formatRefuseRepeat(oldDirectory)] : []),
     ...commands,
   ]);
 }
@@ -94,15 +93,6 @@ export function formatAwaitExit(dataDirectory: string): string {
 /** Returns the command after which etcd finds no snapshot and no database, and so applies its whole log again. */
 export function formatMoveStateAside({ dataDirectory, oldDirectory }: AdviceContext): string {
   return `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`;
-}
-
-/** Returns comments for a restore of the member's database, if that lacks entries that the log has committed. */
-export function warnOfOldDatabase({ database, commitIndex }: AdviceContext): readonly string[] {
-  if (database?.isReadable !== true || database.consistentIndex >= commitIndex) return [];
-  return [
-    `# This database is older than the log: it lacks the committed entries ${database.consistentIndex + 1} to ${commitIndex}.`,
-    '# If raft log verify shows a higher consistent index for your last backup, restore that file instead.',
-  ];
 }
 
 /** Returns `etcdctl` with the flags that reach `members`. Its default endpoint could belong to another cluster. */

@@ -8,7 +8,6 @@ import {
   chainCommands,
   formatAwaitExit,
   formatMoveStateAside,
-  warnOfOldDatabase,
 } from './context.ts';
 
 /** Each procedure is a list of shell commands and comments. */
@@ -60,7 +59,6 @@ export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rk
     ],
     restore: [
       stopOthers,
-      ...warnOfOldDatabase(context),
       ...whileStopped([
         ...(restoresBackup ? [] : [appendHash]),
         `${reset} --cluster-reset-restore-path=${backup}`,

@@ -12,7 +12,6 @@ import {
   formatAwaitExit,
   formatEtcdctl,
   formatMoveStateAside,
-  warnOfOldDatabase,
 } from './context.ts';
 import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './distributions.ts';
 
@@ -58,7 +57,6 @@ export function buildProcedures(context: AdviceContext): Procedures {
       ...join,
     ]),
     restore: [
-      ...warnOfOldDatabase(context),
       ...whileStopped([
         `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
         `  ${formatMemberFlags(self, members)}`,
@@ -166,10 +164,10 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
   ];
 }
 
-/** Returns the commands that salvage a member, and that set the variable which its restore reads. */
-export function formatSalvage({ installation, dataDirectory: quotedPath }: AdviceContext): readonly string[] {
-  const output = quotedPath === '.' ? '../rescued.db' : 'rescued.db';
-  const command = `raft log salvage ${quotedPath} --output ${output}`;
+/** Returns the commands that salvage data directories, and that set the variable which its restore reads. */
+export function formatSalvage({ installation }: AdviceContext, quotedPaths: readonly string[]): readonly string[] {
+  const output = quotedPaths.includes('.') ? '../rescued.db' : 'rescued.db';
+  const command = `raft log salvage ${quotedPaths.join(' ')} --output ${output}`;
   if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
   return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace snapshot_*.db with that file.'];
 }

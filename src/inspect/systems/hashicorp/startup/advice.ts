@@ -1,7 +1,7 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
-import { type ForeignFact, findFact, findUnusedName } from '../../log-format.ts';
+import { type ForeignFact, findFact, findUnusedName, formatRefuseRepeat } from '../../log-format.ts';
 import type { Program } from '../command-summary.ts';
 import type { Peer } from '../entry-decoder.ts';
 import type { StartupState } from '../snapshots.ts';
@@ -146,6 +146,7 @@ export function suggestPeersFile(
   return [
     // This comes first, so that a variable that is not set stops the command before it creates anything.
     `peers=${formatPeersArgument(peer)}`,
+    formatRefuseRepeat(copy),
     // Without this guard, the next restart of a running server would split a healthy cluster.
     suggestStoppedTest(program, { ...server, lacksLockFile: false }),
     `mkdir ${copy}`,
@@ -188,7 +189,8 @@ export function suggestMoveAside(
     .join(' ');
   const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
   const move = `mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`;
-  return { asideDirectory, command: `${suggestStoppedTest(program, server)} && ${move}` };
+  const checks = `${formatRefuseRepeat(asideDirectory)} && ${suggestStoppedTest(program, server)}`;
+  return { asideDirectory, command: `${checks} && ${move}` };
 }
 
 function indent(lines: readonly string[]): readonly string[] {

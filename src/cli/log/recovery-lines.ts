@@ -1,0 +1,39 @@
+// The advice of `raft log diff`: how to recover if the quorum is lost, and how to examine the damaged logs.
+
+import type { RecoveryChoice } from '../../inspect/report/recovery-source.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+
+/** `onlyLog` is the argument of `--alone`. */
+export function renderRecovery(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
+  const { damagedServers } = choice;
+  const suggestVerify = (log: string) => `  raft log verify ${quoteShellArg(log)}`;
+  const steps = renderSteps(choice, onlyLog !== undefined);
+  const verifyCommands = damagedServers.map(suggestVerify);
+  if (steps.length === 0 && onlyLog !== undefined)
+    return ['These files allow no safe recovery. To see why:', suggestVerify(onlyLog)];
+  if (damagedServers.length === 0) return steps;
+  if (steps.length === 0) return ['None of these servers can start from its files. To see why:', ...verifyCommands];
+  return [...steps, `To see what is wrong with ${damagedServers.join(', ')}:`, ...verifyCommands];
+}
+
+function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: boolean): readonly string[] {
+  if (rescue !== undefined) {
+    const steps = [`${rescue.log} is damaged${isAlone ? '' : ', but has the newest data'}.`, ...rescue.steps];
+    if (best === undefined || best.isRestore) return steps;
+    return [...steps, `To accept losing the newer writes, run \`raft log diff --alone ${quoteShellArg(best.log)}\`.`];
+  }
+  if (best === undefined) return [];
+  const { log, command, notes, firstSteps = [], isRestore } = best;
+  const action = isRestore
+    ? `restore the state of ${log}, which has the newest intact database`
+    : `continue with ${log}`;
+  const heading =
+    newerServers.length === 0
+      ? [`If most members are lost, ${action}:`]
+      : [
+          `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
+          `As a last resort, if most members are lost and you accept losing these entries, ${action}:`,
+        ];
+  const commandLines = command === '' ? [] : command.split('\n').map((line) => `  ${line}`);
+  return [...firstSteps, ...heading, ...commandLines, ...notes];
+}

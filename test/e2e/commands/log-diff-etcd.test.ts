@@ -1,0 +1,81 @@
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { WalWriter } from '../../support/etcd-wal.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
+
+const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
+
+/** Makes members whose database and log end with entry 61. */
+function createMembers(...names: string[]) {
+  const cwd = temporaryDirectory();
+  for (const name of names) cpSync(fixturePath('etcd/kubernetes'), join(cwd, name), { recursive: true });
+  return { cwd, log: (...args: string[]) => raft(['log', ...args], { cwd }) };
+}
+
+function buildLog(lastIndex: number, commitIndex: number, missingIndex = 0): Uint8Array {
+  const writer = new WalWriter().begin().snapshot(0, 0);
+  for (let index = 1; index <= lastIndex; index++) if (index !== missingIndex) writer.put(index, 1);
+  return writer.state(1, commitIndex).file();
+}
+
+it('leads with a salvage if a damaged log has commits that no intact data has', async () => {
+  const { cwd, log } = createMembers('damaged', 'behind');
+  writeFileSync(join(cwd, 'damaged', WAL), buildLog(70, 70, 30));
+  writeFileSync(join(cwd, 'behind', WAL), buildLog(65, 65));
+  mkdirSync(join(cwd, 'empty'));
+  const [alone, compared] = await Promise.all([
+    log('diff', '--alone', 'damaged'),
+    log('diff', 'behind', 'damaged', 'empty'),
+  ]);
+  expect(alone).toMatchObject({ code: 65, stdout: expect.stringContaining('raft log salvage damaged --output') });
+  expect(compared.stdout).toMatch(/raft log salvage damaged behind --output.*raft log diff --alone behind/s);
+  expect(alone.stdout + compared.stdout).not.toMatch(/--skip-hash-check|--force-new-cluster/);
+});
+
+it('lists the entries that a recovery drops, from the longest log', async () => {
+  const { cwd, log } = createMembers('a', 'b');
+  writeFileSync(join(cwd, 'a', WAL), buildLog(65, 65));
+  writeFileSync(join(cwd, 'b', WAL), buildLog(67, 63));
+  const [complete, alone, compared] = await Promise.all([
+    log('diff', '--alone', 'a'),
+    log('diff', '--alone', 'b'),
+    log('diff', 'a', 'b'),
+  ]);
+  expect(complete.stdout).not.toContain('raft log inspect');
+  expect(alone.stdout).toMatch(/acknowledged.*raft log inspect b --from 64\n.*continue with b/s);
+  expect(compared.stdout).toMatch(/raft log inspect b --from 66\n.*continue with a/s);
+});
+
+it('rebuilds a damaged database, and says what a lone survivor needs afterwards', async () => {
+  const { cwd, log } = createMembers('m');
+  writeFileSync(join(cwd, 'm/member/snap/db'), Buffer.alloc(8192, 1));
+  for (const { stdout } of await Promise.all([log('diff', '--alone', 'm'), log('verify', 'm')]))
+    expect(stdout).toMatch(/rebuild its database.*no quorum.*raft log diff --alone m`/s);
+});
+
+it('does not send a member without a log back to diff', async () => {
+  const { cwd, log } = createMembers('no-log', 'intact');
+  rmSync(join(cwd, 'no-log/member/wal'), { recursive: true });
+  const [alone, compared] = await Promise.all([log('diff', '--alone', 'no-log'), log('diff', 'no-log', 'intact')]);
+  expect(alone).toMatchObject({ code: 65, stderr: expect.stringContaining('restore no-log/member/snap/db') });
+  expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('continue with intact') });
+  expect(alone.stderr + compared.stderr).not.toMatch(/raft log diff|Replace this one/);
+});
+
+it('a salvage reports a value that the log corrects, and its output has keys but no index', async () => {
+  const { cwd, log } = createMembers('intact', 'flipped');
+  const database = join(cwd, 'flipped/member/snap/db');
+  const bytes = readFileSync(database);
+  bytes.write('by the last leader', bytes.indexOf('by the next leader'));
+  writeFileSync(database, bytes);
+  const [intact, flipped] = await Promise.all(
+    ['intact', 'flipped'].map((name) => log('salvage', name, '-o', `${name}.db`)),
+  );
+  expect(intact?.stdout).not.toContain('corrupt');
+  expect(flipped?.stdout).toMatch(/corrupt in a database/);
+  expect(readFileSync(join(cwd, 'flipped.db')).includes('last leader')).toBe(false);
+  expect((await log('state', 'flipped.db')).stdout).toMatch(/^\d+ keys in this database:/);
+});
