@@ -36,7 +36,7 @@ it(
       timeout: TIMEOUT_MS,
     });
     expect(run.stderr).toBe('');
-    const [, promised] = /it prints `([^`]+)`/.exec(LIBRARY) ?? [];
+    const [, promised] = /It prints `([^`]+)`/.exec(LIBRARY) ?? [];
     // On a busy machine there may be several elections, and each adds an entry.
     const withoutIndexes = (text: string | undefined) => text?.replaceAll(/\d+/g, 'N');
     expect(withoutIndexes(run.stdout)).toBe(withoutIndexes(`${promised}\n`));

@@ -39,8 +39,8 @@ export class LogDiff extends LogCommand {
 known to be committed. For raft's own logs, the commit index is in the data directory, not in the log files. Consul,
 Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they have different committed entries, or
 different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
-nothing to compare, as with two older segments that do not overlap. With --alone, it is 65 if the member's files allow no
-safe recovery. Safe to run on live nodes.
+nothing to compare, as with two older segments that do not overlap. With --alone, it is 65 if the member's files are too
+damaged to use as they are, even if the output shows how to rescue them. Safe to run on live nodes.
 
 With --keys, lists the keys that differ between two members or two points in time. Either side can also be a backup of
 etcd, Consul, Nomad or Vault. To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise,
@@ -97,7 +97,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
       const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
       if (names.length === 1)
-        examples.push(`raft log diff --alone ${quoteShellArg(firstName)}   # if no other member is left`);
+        examples.push(`raft log diff ${quoteShellArg(firstName)} --alone   # if no other member is left`);
       throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
     }
     if (new Set(names).size < names.length)

@@ -11,7 +11,7 @@ const diff = (...args: string[]) => raft(['log', 'diff', ...args], { cwd: fixtur
 
 it('refuses a single log, and names the command for a lone survivor', async () => {
   const [one, two] = await Promise.all([diff('m1'), diff('--alone', 'm1', 'm3')]);
-  expect(one).toMatchObject({ code: 2, stderr: expect.stringContaining('raft log diff --alone m1') });
+  expect(one).toMatchObject({ code: 2, stderr: expect.stringContaining('raft log diff m1 --alone') });
   expect(two).toMatchObject({ code: 2, stderr: expect.stringContaining('--alone takes 1 log, not 2.') });
 });
 
