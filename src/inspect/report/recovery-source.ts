@@ -15,7 +15,7 @@ import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
 import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
-import { findFact, type RestorableState } from '../systems/log-format.ts';
+import { findFact, type Remains, type RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary, ServerLog } from './diff.ts';
 import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
@@ -55,6 +55,7 @@ interface Candidate {
   /** The higher of its commit index and etcd's consistent index. */
   readonly commitIndex: bigint;
   readonly standing: LogStanding['standing'];
+  readonly isLogDamaged: boolean;
   readonly isUsable: boolean;
 }
 
@@ -89,8 +90,15 @@ export async function chooseRecoverySource(
   const damaged = format === undefined ? [] : candidates.filter(({ isUsable }) => !isUsable);
   const damagedServers = [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)];
   let newestSavedState: NamedSavedState | undefined;
-  for (const path of directoriesWithoutLog)
-    newestSavedState = pickNewerSavedState(newestSavedState, path, await findOrphanedSavedState(path));
+  // An intact log wins a tie, because a rebuild keeps the history that a salvage drops.
+  const remains: (Remains & { name: string })[] = damaged
+    .toSorted((a, b) => Number(a.isLogDamaged) - Number(b.isLogDamaged))
+    .map(({ log, commitIndex }) => ({ name: log.name, commitIndex, suggestRescue: log.outcome?.suggestRescue }));
+  for (const name of directoriesWithoutLog) {
+    const state = await diagnoseOrphanedState(name);
+    newestSavedState = pickNewerSavedState(newestSavedState, name, state?.restorable);
+    if (state !== undefined) remains.push({ name, ...state });
+  }
   let bestServer: Candidate | undefined;
   for (const candidate of candidates) {
     newestSavedState = pickNewerSavedState(newestSavedState, candidate.log.name, candidate.log.outcome?.restorable);
@@ -101,31 +109,31 @@ export async function chooseRecoverySource(
       bestServer = candidate;
   }
   const keptIndex = maxBigInt(newestSavedState?.appliedIndex ?? 0n, bestServer?.commitIndex ?? 0n);
-  const ahead = damaged.filter(({ commitIndex }) => commitIndex > keptIndex);
+  const ahead = remains.filter(({ commitIndex }) => commitIndex > keptIndex);
   const salvageable = [...logs.map(({ name }) => name), ...directoriesWithoutLog.filter(hasEtcdDatabase)];
   const rescue = suggestRescue(ahead, salvageable);
   if (newestSavedState !== undefined && keptIndex > (bestServer?.commitIndex ?? 0n)) {
     const { logName: log, commands } = newestSavedState;
     const loss = describeLoss(keptIndex, candidates);
     const best: RecoverySource = { log, command: commands.join('\n'), ...loss, isRestore: true };
-    return { best, damagedServers, newerServers: ahead.map((each) => each.log.name), rescue };
+    return { best, damagedServers, newerServers: ahead.map(({ name }) => name), rescue };
   }
   if (bestServer === undefined) return { best: undefined, damagedServers, newerServers: [], rescue };
   const { lastPosition } = bestServer;
   const newer = discardsUncommitted
     ? ahead
-    : damaged.filter((each) => isNewerPosition(each.lastPosition, lastPosition));
-  const newerServers = newer.map(({ log }) => log.name);
+    : damaged.filter((each) => isNewerPosition(each.lastPosition, lastPosition)).map(({ log }) => log);
+  const newerServers = newer.map(({ name }) => name);
   for (const path of format?.library === 'hashicorp/raft' ? directoriesWithoutLog : [])
     if (await hasStateAfter(path, lastPosition)) newerServers.push(path);
   return { best: suggestRecovery(bestServer, candidates), damagedServers, newerServers, rescue };
 }
 
-function suggestRescue(damaged: readonly Candidate[], allNames: readonly string[]): RecoveryChoice['rescue'] {
+function suggestRescue(damaged: readonly (Remains & { name: string })[], allNames: readonly string[]) {
   const newestFirst = damaged.toSorted((a, b) => compareBigInts(b.commitIndex, a.commitIndex));
-  const log = newestFirst.find((each) => each.log.outcome?.suggestRescue)?.log;
-  const steps = log?.outcome?.suggestRescue?.(allNames.filter((name) => name !== log.name).map(quoteShellArg));
-  return log && steps && { log: log.name, steps };
+  const server = newestFirst.find((each) => each.suggestRescue);
+  const steps = server?.suggestRescue?.(allNames.filter((name) => name !== server.name).map(quoteShellArg));
+  return server && steps && { log: server.name, steps };
 }
 
 export function hasEtcdDatabase(dataDirectory: string): boolean {
@@ -189,10 +197,9 @@ function pickNewerSavedState(
     : current;
 }
 
-/** Finds a restorable saved state in the data directory of a server whose log is missing. */
-async function findOrphanedSavedState(path: string): Promise<RestorableState | undefined> {
+async function diagnoseOrphanedState(path: string): Promise<Remains | undefined> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
-  return await missingLogCase?.findRestorable?.(createServerFiles(join(path, dirname(missingLogCase.file))));
+  return await missingLogCase?.diagnoseState?.(createServerFiles(join(path, dirname(missingLogCase.file))));
 }
 
 function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number): Candidate {
@@ -206,7 +213,7 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   const hasData = lastPosition !== undefined || commitIndex > 0n;
   const canRunAlone = log.outcome?.asOnlyMember !== undefined || log.outcome?.isDataUsable === true;
   const isUsable = !isDamaged && hasData && (log.outcome?.ok !== false || canRunAlone);
-  return { log, lastPosition, commitIndex, standing, isUsable };
+  return { log, lastPosition, commitIndex, standing, isLogDamaged: isDamaged, isUsable };
 }
 
 /** If the recovery discards the entries beyond a server's commit index, the higher commit index wins. */

@@ -190,8 +190,11 @@ export interface MissingLogCase {
   readonly isSafeToStart?: true;
   /** Returns lines of advice. Paths in `files` are relative to the directory of `file`. */
   suggestRecovery(files: ServerFiles): readonly string[] | Promise<readonly string[]>;
-  findRestorable?(files: ServerFiles): Promise<RestorableState | undefined>;
+  diagnoseState?(files: ServerFiles): Promise<Remains>;
 }
+
+/** What is left of a server that cannot start. `commitIndex` is 0 if damage hides it. */
+export type Remains = Pick<StartupDiagnosis, 'restorable' | 'suggestRescue'> & { readonly commitIndex: bigint };
 
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {

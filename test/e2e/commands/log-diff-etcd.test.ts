@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
 
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
+const PAGE_BYTES = 4096;
 
 /** Makes members whose database and log end with entry 61. */
 function createMembers(...names: string[]) {
@@ -63,6 +64,31 @@ it('does not send a member without a log back to diff', async () => {
   expect(alone).toMatchObject({ code: 65, stderr: expect.stringContaining('restore no-log/member/snap/db') });
   expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('continue with intact') });
   expect(alone.stderr + compared.stderr).not.toMatch(/raft log diff|Replace this one/);
+});
+
+it('salvages the damaged database of a member without a log, if it is the newest', async () => {
+  const { cwd, log } = createMembers('no-log', 'a', 'b');
+  rmSync(join(cwd, 'no-log/member/wal'), { recursive: true });
+  const database = readFileSync(join(cwd, 'no-log/member/snap/db'));
+  const page = Math.floor(database.lastIndexOf('by the next leader') / PAGE_BYTES) * PAGE_BYTES;
+  writeFileSync(join(cwd, 'no-log/member/snap/db'), database.fill(0, page, page + PAGE_BYTES));
+  for (const name of ['a', 'b']) {
+    rmSync(join(cwd, name, 'member/snap'), { recursive: true });
+    writeFileSync(join(cwd, name, WAL), buildLog(50, 50));
+  }
+  const [text, json] = await Promise.all([log('diff', 'a', 'no-log'), log('diff', 'a', 'b', 'no-log', '--json')]);
+  expect(text.stderr).toContain('raft log salvage no-log a --output');
+  expect(JSON.parse(json.stdout)).toMatchObject({ continueWith: null, newerButDamaged: ['no-log'] });
+});
+
+it('prefers a rebuild to a salvage that keeps no more, in any order of arguments', async () => {
+  const { cwd, log } = createMembers('bad-log', 'bad-db');
+  const wal = readFileSync(join(cwd, 'bad-log', WAL));
+  wal.write('by the last leader', wal.indexOf('by the next leader'));
+  writeFileSync(join(cwd, 'bad-log', WAL), wal);
+  for (const name of ['bad-log', 'bad-db']) writeFileSync(join(cwd, name, 'member/snap/db'), Buffer.alloc(8192, 1));
+  for (const { stdout } of await Promise.all([log('diff', 'bad-log', 'bad-db'), log('diff', 'bad-db', 'bad-log')]))
+    expect(stdout).toMatch(/bad-db is damaged.*rebuild its database/s);
 });
 
 it('a salvage reports a value that the log corrects, and its output has keys but no index', async () => {

@@ -1,5 +1,5 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { CheckedLog, RestorableState, ServerFiles, StartupDiagnosis, StateReport } from '../log-format.ts';
+import type { CheckedLog, Remains, RestorableState, ServerFiles, StartupDiagnosis } from '../log-format.ts';
 import { findFact, findUnusedName } from '../log-format.ts';
 import {
   type AdviceContext,
@@ -21,6 +21,8 @@ const MISSING_DATABASE_WARNING =
 const UNLISTED_MEMBER_WARNING =
   'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
+const RESCUE_INTRO = 'If most members are lost, stop them all and';
+
 const LEARNER_WARNING = [
   '# The database lists this member as a learner. Unless it was promoted, the steps below make etcd panic.',
   '# Use a voter instead, or restore member/snap/db with etcdutl snapshot restore --skip-hash-check.',
@@ -36,7 +38,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   // `hasAllFiles` is false if only a single WAL file is checked. The member's other files do not matter then.
   const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
-  const stateReports = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
+  const stateReports = new Map(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   const context = await collectAdviceContext(log, files, database);
@@ -54,7 +56,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   }
   const rebuild = suggestRebuild(context, memberFiles, log);
   const suggestRescue = (others: readonly string[]) =>
-    rebuild.length > 0 ? rebuild : suggestRestore('If most members are lost, stop them all and', context, others);
+    rebuild.length > 0 ? rebuild : suggestRestore(RESCUE_INTRO, context, others);
   const remedySteps = {
     replace: [...rebuild, ...suggestMemberReplacement(context)],
     'add again': ['To rebuild it from the other members:', ...indent(rejoin)],
@@ -110,10 +112,14 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
   ];
 }
 
-/** Returns the commands that restore the database of a member that has no WAL; undefined if it cannot be restored. */
-export async function findRestorableDatabase(files: ServerFiles): Promise<RestorableState | undefined> {
-  const database = await readMemberDatabase(files);
-  return buildRestorableState(await collectAdviceContext(undefined, files, database));
+/** Returns how to restore or salvage the database of a member that has no WAL. */
+export async function diagnoseDatabaseWithoutWal(files: ServerFiles): Promise<Remains> {
+  const context = await collectAdviceContext(undefined, files, await readMemberDatabase(files));
+  return {
+    commitIndex: BigInt(context.database?.consistentIndex ?? 0),
+    restorable: buildRestorableState(context),
+    suggestRescue: (others) => suggestRestore(RESCUE_INTRO, context, others),
+  };
 }
 
 function buildRestorableState(context: AdviceContext): RestorableState | undefined {

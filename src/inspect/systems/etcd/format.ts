@@ -2,7 +2,7 @@
 
 import type { ForeignFormat, StateFormat } from '../log-format.ts';
 import { suggestFileRestore, suggestOtherBackup } from './advice/procedures.ts';
-import { diagnoseEtcdStartup, findRestorableDatabase, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
+import { diagnoseDatabaseWithoutWal, diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
 import { findInstallationOfFiles, formatTlsFlags } from './installation.ts';
@@ -36,7 +36,7 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   missingLogCase: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
-    findRestorable: findRestorableDatabase,
+    diagnoseState: diagnoseDatabaseWithoutWal,
   },
 };
 
