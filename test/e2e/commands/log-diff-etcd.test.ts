@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
@@ -89,6 +89,13 @@ it('prefers a rebuild to a salvage that keeps no more, in any order of arguments
   for (const name of ['bad-log', 'bad-db']) writeFileSync(join(cwd, name, 'member/snap/db'), Buffer.alloc(8192, 1));
   for (const { stdout } of await Promise.all([log('diff', 'bad-log', 'bad-db'), log('diff', 'bad-db', 'bad-log')]))
     expect(stdout).toMatch(/bad-db is damaged.*rebuild its database/s);
+});
+
+it('salvages a copy of `member` itself, not a data directory that the user must name', async () => {
+  const { cwd, log } = createMembers('m');
+  writeFileSync(join(cwd, 'm', WAL), buildLog(70, 70, 30));
+  renameSync(join(cwd, 'm/member'), join(cwd, 'copy'));
+  expect((await log('diff', '--alone', 'copy')).stdout).toContain('raft log salvage copy/wal --output');
 });
 
 it('a salvage reports a value that the log corrects, and its output has keys but no index', async () => {

@@ -169,7 +169,7 @@ function suggestRestore(intro: string, context: AdviceContext, others: readonly 
     ...(members.length === 1 || others.length > 0
       ? []
       : ["  # Also pass copies of the other members' data directories: they fill the gaps."]),
-    ...indent(formatSalvage(context, [context.dataDirectory, ...others])),
+    ...indent(formatSalvage(context, [context.salvageSource, ...others])),
     'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
     ...indent(buildProcedures({ ...context, database: undefined }).restore),
   ];

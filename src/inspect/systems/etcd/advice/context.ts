@@ -28,6 +28,8 @@ export interface AdviceContext {
   /** Unused paths in the data directory: one to keep the member's present files, and one to restore into. */
   readonly oldDirectory: string;
   readonly newDirectory: string;
+  /** The quoted path to salvage: `dataDirectory`, unless the log and the database are a copy outside one. */
+  readonly salvageSource: string;
 }
 
 /** `files.directory` is `member/wal` or, without a log, `member/snap`. */
@@ -60,6 +62,7 @@ export async function collectAdviceContext(
     dataDirectory,
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
+    salvageSource: path === undefined && database !== undefined ? quoteShellArg(files.directory) : dataDirectory,
   };
 }
 
