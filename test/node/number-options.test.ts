@@ -171,7 +171,7 @@ describe('an argument that plain JavaScript omits', () => {
     await server.command(untyped('put sent as-text'));
     expect(await client.get('sent')).toBe('as-text');
     // The only voter has no other voter to choose.
-    await expect(server.transferLeadership()).rejects.toThrow('there is no other voter');
+    await expect(server.transferLeadership(untyped(undefined))).rejects.toThrow('there is no other voter');
     const withoutApply = create({ dataDir: temporaryDirectory(), apply: undefined });
     await startAlone(withoutApply);
     await eventually('it leads', () => withoutApply.status().role === 'leader' || undefined);
