@@ -119,5 +119,6 @@ export type {
   StateDifference,
   StateSize,
   Totals,
+  TransferAttempt,
 } from './raft/stats.ts';
 export { DEFAULT_TIMING, type Timing } from './raft/timing.ts';

@@ -1,5 +1,5 @@
-import type { CoreEvent } from './core/effects.ts';
-import type { LogIndex, NodeId } from './model/brands.ts';
+import type { CoreEvent, Role } from './core/effects.ts';
+import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { LockSummary } from './model/lock.ts';
 
 /**
@@ -44,6 +44,8 @@ export interface ServiceStats {
   readonly events: readonly ServiceEvent[];
   /** The configuration that the first `configuration` event in `events` replaced. Releases up to 0.2.0 omit it. */
   readonly membersBeforeEvents?: MemberIds;
+  /** The step-downs in `events` that happened during a leadership transfer. Releases up to 0.2.0 omit it. */
+  readonly transfers?: readonly TransferAttempt[];
 }
 
 export interface Totals {
@@ -207,10 +209,23 @@ export interface MemberIds {
   readonly learners: readonly NodeId[];
 }
 
+/** A leader asked `target` to campaign, and stepped down in `term`. The target may still have lost the election. */
+export interface TransferAttempt {
+  readonly term: Term;
+  readonly target: NodeId;
+}
+
 /** An event on this node. `atMs` is in milliseconds since 1970. */
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
-  | Exclude<CoreEvent, { readonly type: 'configuration' }>
+  | Exclude<CoreEvent, { readonly type: 'configuration' | 'role' }>
+  | {
+      readonly type: 'role';
+      readonly role: Role;
+      readonly previous: Role;
+      readonly term: Term;
+      readonly reason: string;
+    }
   | {
       readonly type: 'configuration';
       readonly index: LogIndex;

@@ -26,7 +26,7 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
-      const target = event.type === 'role' && findTransferTarget(event, nodeEvents);
+      const target = event.type === 'role' && node.report && findTransferTarget(event, node.report.stats);
       if (target) return [{ ...base, message: `transferred leadership to ${getName(target)}`, isTransfer: true }];
       const nextLeaderEvent = nodeEvents.slice(i + 1).find(({ type }) => type === 'leader');
       const leaderlessField = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };

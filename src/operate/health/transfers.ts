@@ -1,26 +1,29 @@
 // Tells a planned leadership transfer (dissertation 3.10) from an election that a failure caused.
 
 import type { NodeId } from '../../raft/model/brands.ts';
-import type { ServiceEvent } from '../../raft/stats.ts';
+import type { ServiceEvent, ServiceStats } from '../../raft/stats.ts';
 
-type NodeEvents = readonly ServiceEvent[];
 type RoleChange = Extract<ServiceEvent, { type: 'role' }>;
 
 /** Returns the node that took over, if a leader stepped down during a transfer and then saw its target win. */
-export function findTransferTarget({ term, transferTarget }: RoleChange, events: NodeEvents): NodeId | undefined {
+export function findTransferTarget(
+  { term, previous }: RoleChange,
+  { events, transfers }: ServiceStats,
+): NodeId | undefined {
+  if (previous !== 'leader') return undefined;
   const leaderId = events.filter((each) => each.type === 'leader').find((each) => each.term === term)?.leaderId;
-  return leaderId === transferTarget ? leaderId : undefined;
+  return transfers?.some((each) => each.term === term && each.target === leaderId) ? leaderId : undefined;
 }
 
 /** Whether the leader of `term` took over in a planned transfer. */
-export function isTransferTerm(term: number, eventsByNode: readonly NodeEvents[]): boolean {
+export function isTransferTerm(term: number, statsByNode: readonly ServiceStats[]): boolean {
   let hasSkippedPreVote = false;
-  for (const events of eventsByNode) {
-    const changes = events.filter((each) => each.type === 'role');
+  for (const stats of statsByNode) {
+    const changes = stats.events.filter((each) => each.type === 'role');
     const wonIndex = changes.findIndex((each) => each.role === 'leader' && each.term === term - 1);
     const stepDown = wonIndex === -1 ? undefined : changes[wonIndex + 1];
     // Only the previous leader knows whether it planned the transfer: it also hands over if its disk stalls.
-    if (stepDown !== undefined) return findTransferTarget(stepDown, events) !== undefined;
+    if (stepDown !== undefined) return findTransferTarget(stepDown, stats) !== undefined;
     hasSkippedPreVote ||= changes.some(
       (each) => each.term === term && each.previous === 'follower' && each.role === 'candidate',
     );

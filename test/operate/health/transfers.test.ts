@@ -6,7 +6,7 @@ import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { reconstructPeriods } from '../../../src/operate/monitor/timeline/timeline.ts';
 import type { Role } from '../../../src/raft/core/effects.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
-import type { ServiceEvent } from '../../../src/raft/stats.ts';
+import type { ServiceEvent, TransferAttempt } from '../../../src/raft/stats.ts';
 import { statsWith, threeNodes } from './reports.ts';
 
 const NOW_MS = statsWith().atMs;
@@ -14,31 +14,37 @@ const NOW_MS = statsWith().atMs;
 /** `overtaken`: the leader transfers to node3, but another node wins. */
 type Cause = 'transfer' | 'overtaken' | 'timeout' | 'stalled disk';
 
-/** Returns the events of each node while node1 and node2 take turns as leader. node1 leads last. */
-function listEvents(causes: readonly Cause[]): Record<string, ServiceEvent[]> {
-  const eventsById: Record<string, ServiceEvent[]> = { 1: [], 2: [], 3: [] };
+interface NodeHistory {
+  readonly events: ServiceEvent[];
+  readonly transfers: TransferAttempt[];
+}
+
+const createHistory = (): NodeHistory => ({ events: [], transfers: [] });
+
+/** Returns the history of each node while node1 and node2 take turns as leader. node1 leads last. */
+function buildHistories(causes: readonly Cause[]): Record<string, NodeHistory> {
+  const histories: Record<string, NodeHistory> = { 1: createHistory(), 2: createHistory(), 3: createHistory() };
   for (const [i, cause] of ['bootstrap', ...causes].entries()) {
     const [winner, loser] = (causes.length - i) % 2 === 0 ? (['1', '2'] as const) : (['2', '1'] as const);
     const when = { atMs: NOW_MS - 50_000 + 2_000 * i, term: term(i + 1) };
     const addChange = (id: string, previous: Role, role: Role, more = {}) =>
-      eventsById[id]?.push({ type: 'role', ...when, previous, role, reason: 'why', ...more });
-    if (cause === 'transfer') addChange(loser, 'leader', 'follower', { transferTarget: winner });
-    if (cause === 'overtaken') addChange(loser, 'leader', 'follower', { transferTarget: '3' });
-    if (cause === 'timeout') addChange(loser, 'leader', 'follower');
-    if (cause === 'stalled disk') addChange(loser, 'leader', 'follower', { term: i });
+      histories[id]?.events.push({ type: 'role', ...when, previous, role, reason: 'why', ...more });
+    if (cause !== 'bootstrap') addChange(loser, 'leader', 'follower', cause === 'stalled disk' ? { term: i } : {});
+    if (cause === 'transfer') histories[loser]?.transfers.push({ term: when.term, target: nodeId(winner) });
+    if (cause === 'overtaken') histories[loser]?.transfers.push({ term: when.term, target: nodeId('3') });
     addChange(winner, cause === 'transfer' || cause === 'stalled disk' ? 'follower' : 'pre-candidate', 'candidate');
     addChange(winner, 'candidate', 'leader');
-    for (const events of Object.values(eventsById))
+    for (const { events } of Object.values(histories))
       events.push({ type: 'leader', ...when, atMs: when.atMs + 500, leaderId: nodeId(winner) });
   }
-  return eventsById;
+  return histories;
 }
 
 /** Returns the overview after the leader changes. The node `restartedId` has lost its events. */
 function buildOverviewAfter(causes: readonly Cause[], restartedId?: string) {
-  const reports = Object.entries(listEvents(causes)).map(([id, events]) => [
+  const reports = Object.entries(buildHistories(causes)).map(([id, history]) => [
     id,
-    { stats: { events: id === restartedId ? [] : events } },
+    { stats: id === restartedId ? createHistory() : history },
   ]);
   const observation = buildObservation(threeNodes(Object.fromEntries(reports)), { knownNodes: [] }, NOW_MS);
   return buildOverview(observation, { isLocal: false });

@@ -135,7 +135,6 @@ const serviceEvent = object<ServiceEvent>({
   previous: optional(role),
   term: optional(integer),
   reason: optional(string),
-  transferTarget: optional(string),
   leaderId: optional(string),
   index: optional(integer),
   voters: optional(array(string)),
@@ -184,6 +183,7 @@ const serviceStats = object<ServiceStats>({
   membersBeforeEvents: optional(
     object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
   ),
+  transfers: optional(array(object({ term: integer, target: string }))),
 });
 
 export const nodeReport = object<NodeReport>({

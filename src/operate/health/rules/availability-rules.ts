@@ -229,8 +229,8 @@ export function countFrequentElections({ nodes }: Observation): number {
     .filter(isRunning)
     .flatMap(({ report: { stats } }) => stats.events.filter(({ atMs }) => atMs > stats.atMs - MINUTE_MS));
   const terms = new Set(recentEvents.flatMap((event) => (event.type === 'leader' ? event.term : [])));
-  const eventsByNode = nodes.map(({ report }) => report?.stats.events ?? []);
-  const count = [...terms].filter((term) => !isTransferTerm(term, eventsByNode)).length;
+  const statsByNode = nodes.flatMap(({ report }) => report?.stats ?? []);
+  const count = [...terms].filter((term) => !isTransferTerm(term, statsByNode)).length;
   return count < FREQUENT_ELECTIONS_PER_MINUTE ? 0 : count;
 }
 

@@ -14,6 +14,7 @@ import type {
   RecentWrites,
   ServiceEvent,
   ServiceStats,
+  TransferAttempt,
 } from '../../stats.ts';
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerRestarts } from './peer-restarts.ts';
@@ -247,6 +248,7 @@ export class StatsRecorder {
       process: this.#buildProcessStats(),
       events: this.#events.list(),
       membersBeforeEvents: this.#events.earlierMembers,
+      transfers: this.#events.listTransfers(),
     };
   }
 
@@ -324,6 +326,7 @@ class EventHistory {
   earlierMembers: MemberIds = { voters: [], oldVoters: null, learners: [] };
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
+  readonly #transfers = new WeakMap<ServiceEvent, TransferAttempt>();
   readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock) {
@@ -335,9 +338,19 @@ class EventHistory {
     return [...this.#events];
   }
 
+  listTransfers(): readonly TransferAttempt[] {
+    return this.#events.flatMap((event) => this.#transfers.get(event) ?? []);
+  }
+
   recordCoreEvent(event: CoreEvent): void {
-    if (event.type !== 'configuration') this.#add(event);
-    else this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
+    if (event.type === 'configuration') {
+      this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
+    } else if (event.type === 'role' && event.transferTarget !== undefined) {
+      const { transferTarget: target, ...stepDown } = event;
+      this.#transfers.set(this.#add(stepDown), { term: event.term, target });
+    } else {
+      this.#add(event);
+    }
   }
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
@@ -347,12 +360,15 @@ class EventHistory {
     this.#add({ type: 'slow', what, tookMs });
   }
 
-  #add(event: WithoutTimestamp<ServiceEvent>): void {
-    this.#events.push({ atMs: this.#clock.wallMs(), ...event });
+  #add(event: WithoutTimestamp<ServiceEvent>): ServiceEvent {
+    const added = { atMs: this.#clock.wallMs(), ...event };
+    this.#events.push(added);
     const dropped = this.#events.length > EVENTS_MAX ? this.#events.shift() : undefined;
-    if (dropped?.type !== 'configuration') return;
-    const { voters, oldVoters, learners } = dropped;
-    this.earlierMembers = { voters, oldVoters, learners };
+    if (dropped?.type === 'configuration') {
+      const { voters, oldVoters, learners } = dropped;
+      this.earlierMembers = { voters, oldVoters, learners };
+    }
+    return added;
   }
 }
 

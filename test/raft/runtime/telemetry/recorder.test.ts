@@ -121,3 +121,18 @@ it('a peer has no contact while it asks for votes, but does while it responds', 
     [13, 20],
   ]);
 });
+
+it('a node reports the target of a transfer for as long as it reports the step-down', () => {
+  const recorder = new StatsRecorder(new SimClock(), () => null);
+  const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+  const report = () => recorder.report(restoredCore({ size: 3, entries: 0 }), logIndex(0), disk);
+  const stepDown = { type: 'role', role: 'follower', previous: 'leader', reason: 'why' } as const;
+  recorder.recordCoreEvent({ ...stepDown, term: term(2) });
+  recorder.recordCoreEvent({ ...stepDown, term: term(4), transferTarget: nodeId('3') });
+
+  expect(report().transfers).toEqual([{ term: 4, target: '3' }]);
+  expect(report().events.at(-1)).toEqual({ ...stepDown, term: 4, atMs: expect.any(Number) });
+
+  for (let i = 0; i < 300; i++) recorder.recordCoreEvent({ type: 'caughtUp', index: logIndex(4) });
+  expect(report().transfers).toEqual([]);
+});
