@@ -25,7 +25,8 @@ export class Column<T extends number | bigint> {
   }
 
   at(position: number): T {
-    assert(position >= 0 && position < this.#length, `No value at ${position} of ${this.#length}`);
+    // Indexing calls this for every entry, so the message must not need formatting.
+    assert(position >= 0 && position < this.#length, 'The position is outside the column');
     const page = requirePresent(this.#pages[Math.floor(position / VALUES_PER_PAGE)], 'a page of a column');
     return requirePresent(page[position % VALUES_PER_PAGE], 'a value of a column');
   }
@@ -33,7 +34,7 @@ export class Column<T extends number | bigint> {
   push(value: T): void {
     const positionInPage = this.#length % VALUES_PER_PAGE;
     if (positionInPage === 0) this.#pages.push(this.#createPage(VALUES_PER_PAGE));
-    const page = requirePresent(this.#pages.at(-1), 'a page of a column');
+    const page = requirePresent(this.#pages[this.#pages.length - 1], 'a page of a column');
     page[positionInPage] = value;
     this.#length++;
   }
