@@ -28,6 +28,8 @@ const RULES: readonly EtcdRule[] = [
   availabilityRules.findMissingMembers,
   availabilityRules.findPartitionedMembers,
   availabilityRules.findDisconnectedFollowers,
+  // Before the advice for a full database, whose compaction would erase the history that shows what differs.
+  databaseRules.findDivergedRevisions,
   databaseRules.findFullDatabases,
   databaseRules.findDivergedData,
   availabilityRules.findUnstartedMembers,

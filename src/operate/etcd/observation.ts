@@ -30,6 +30,8 @@ export interface MemberPollResult {
   /** Why the address does not respond. */
   readonly failure?: ProbeFailure | undefined;
   readonly status?: EtcdStatus | undefined;
+  /** Whether the member applied nothing since the previous poll, so that `status.revision` belongs to its index. */
+  readonly isIdle?: boolean;
   /** Why the member responded but withheld its status, as a lowercase clause for use in a message. */
   readonly refusal?: string | undefined;
   readonly members?: readonly ListedMember[] | undefined;

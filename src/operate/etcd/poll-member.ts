@@ -10,7 +10,7 @@ import type { MemberClient } from './member-client.ts';
 import { getGauge, type MetricsReading, parsePrometheusText } from './metrics.ts';
 import type { DataHash, MemberPollResult } from './observation.ts';
 import { ETCD_REQUESTS } from './requests.ts';
-import { parseAlarms, parseEtcdStatus, parseMemberList } from './responses.ts';
+import { type EtcdStatus, parseAlarms, parseEtcdStatus, parseMemberList } from './responses.ts';
 
 /** How long readings (scrapes of `/metrics`) are retained: one minute, plus one earlier scrape. */
 const READINGS_RETENTION_MS = 65_000;
@@ -41,6 +41,7 @@ export async function pollMember(
   const result: MemberPollResult = {
     url,
     status,
+    isIdle: hasStayedIdle(previous?.status, status),
     refusal: status === undefined ? describeStatusRefusal(statusExchange) : undefined,
     members: previous?.members,
     alarms: previous?.alarms,
@@ -72,6 +73,13 @@ export async function pollMember(
       status?.term,
     ),
   };
+}
+
+/** etcd does not read the fields of a status atomically: under load, the revision can belong to another index. */
+function hasStayedIdle(before: EtcdStatus | undefined, after: EtcdStatus | undefined): boolean {
+  if (before === undefined || after === undefined || before.id !== after.id) return false;
+  const indexes = new Set([before.appliedIndex, before.commitIndex, after.appliedIndex, after.commitIndex]);
+  return indexes.size === 1 && before.revision === after.revision;
 }
 
 /** Whether the member withholds its status until a (new) login. False without a leader, as a login would fail. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { buildEtcdObservation, type DataHash } from '../../../src/operate/etcd/observation.ts';
+import { buildEtcdObservation, type DataHash, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
@@ -59,4 +59,52 @@ it('a hash is asked for again in the next round, and forgotten with the alarm', 
   expect((await ask(first, 2)).hash).toEqual({ generation: 2, revision: '62', value: 2 });
   errors = [];
   expect((await ask(first, 1)).hash).toBeUndefined();
+});
+
+type Progress = readonly [commitIndex: number, appliedIndex: number, revision: number, leader?: string];
+
+/** Polls a member once for each item of `progress`. No alarm is active. */
+async function pollRepeatedly(id: string, progress: readonly Progress[]): Promise<MemberPollResult> {
+  const url = `http://m${id}`;
+  const members = NAMES.map((name, i) => ({ ID: String(i + 1), name, clientURLs: [`http://${name}`] }));
+  let result: MemberPollResult = { url, readings: [] };
+  for (const [raftIndex, raftAppliedIndex, revision, leader = '1'] of progress) {
+    const header = { member_id: id, cluster_id: '2', revision };
+    const raftTerm = leader === '1' ? 3 : 2;
+    const json = { header, version: '3.5.30', leader, raftTerm, raftIndex, raftAppliedIndex, members };
+    const response = { type: 'answered', status: 200, headers: {}, body: encodeUtf8(JSON.stringify(json)) } as const;
+    const client = { getCertificateValidity: () => undefined, send: async () => response };
+    result = await pollMember(client, url, result, { timeoutMs: 1_000, metricsMaxAgeMs: 0, hashGeneration: 0 });
+  }
+  return result;
+}
+
+const stayAt = (...progress: Progress) => [progress, progress];
+
+/** m1 leads. It and m2 are idle at entry 9 and revision 62. */
+async function findDivergence(progressOfM3: readonly Progress[]) {
+  const results = await Promise.all(
+    [stayAt(9, 9, 62), stayAt(9, 9, 62), progressOfM3].map((each, i) => pollRepeatedly(String(i + 1), each)),
+  );
+  const overview = buildEtcdOverview(buildEtcdObservation(results, 0), { leaderForMs: null, events: [] }, CONTEXT);
+  return overview.problems.find(({ code }) => code === 'states-differ');
+}
+
+it('idle members with different revisions have diverged, and the minority is not discarded', async () => {
+  const problem = await findDivergence(stayAt(9, 9, 70));
+
+  expect(problem?.message).toContain('the revision is 62 on m1 and m2, 70 on m3.');
+  expect(problem?.suggestions).toContain('raft log diff --keys etcd-revision-62.db etcd-revision-70.db');
+  expect(problem?.suggestions.join()).not.toContain('member remove');
+});
+
+it.each<readonly [string, readonly Progress[]]>([
+  ['agrees', stayAt(9, 9, 62)],
+  ['lags', stayAt(8, 8, 61)],
+  ['is stuck applying the next entry', stayAt(10, 9, 63)],
+  ['applied an entry while it built its status', [...stayAt(8, 8, 61), [9, 9, 61]]],
+  ['was polled only once', [[9, 9, 61]]],
+  ['follows another leader', stayAt(9, 9, 70, '3')],
+])('a member that %s is not reported as diverged', async (_, progress) => {
+  expect(await findDivergence(progress)).toBeUndefined();
 });

@@ -115,6 +115,38 @@ export const findFragmentedDatabases: EtcdRule = (observation, { diagnosed, etcd
   return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [suggestion] }];
 };
 
+/**
+ * Reports members that have applied the same log but have different revisions, as after restoring different backups.
+ * By default, etcd raises no alarm for this. The majority may be the side that lacks data, so no member is blamed.
+ */
+export const findDivergedRevisions: EtcdRule = (observation, { etcdctl }) => {
+  const { leader, running } = observation;
+  if (findAlarmedMembers(observation, 'CORRUPT') !== undefined) return [];
+  const comparable = running.filter(
+    ({ pollResult, reported, isLate }) =>
+      pollResult.isIdle &&
+      !isLate &&
+      reported.leaderId === leader?.id &&
+      reported.appliedIndex === leader.reported?.appliedIndex,
+  );
+  const groups = [...new Set(comparable.map(({ reported }) => reported.revision))].map((revision) => ({
+    revision,
+    members: comparable.filter(({ reported }) => reported.revision === revision),
+    file: `etcd-revision-${revision}.db`,
+  }));
+  const [first, ...others] = groups;
+  if (first === undefined || others.length === 0) return [];
+  const revisions = groups.map(({ revision, members }) => `${revision} on ${formatNodeNames(members)}`).join(', ');
+  const message = `The data differs between members: after the same log entry, the revision is ${revisions}.`;
+  const suggestions = [
+    'Stop the clients, then back up each side and compare:',
+    ...groups.map(({ members, file }) => etcdctl(members.slice(0, 1), `snapshot save ${file}`)),
+    ...others.map(({ file }) => `raft log diff --keys ${first.file} ${file}`),
+    'Choose the backup to keep, and restore that same file on every member.',
+  ];
+  return [{ code: 'states-differ', nodes: comparable, message, suggestions }];
+};
+
 /** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
 export const findDivergedData: EtcdRule = (observation, context) => {
   const { etcdctl } = context;
