@@ -10,6 +10,18 @@ export function isPermanentLogError({ code }: RaftError): boolean {
   return PERMANENT_ERROR_CODES.has(code);
 }
 
+/** One set for the whole process, because all runs share its event loop. */
+const foregroundWork = new Set<Promise<unknown>>();
+
+/**
+ * Pauses all background runs until `work` settles. Otherwise each of its file operations would wait for a time slice.
+ * `work` must not wait for a background run.
+ */
+export function prioritize<T>(work: Promise<T>): Promise<T> {
+  foregroundWork.add(work);
+  return work.finally(() => foregroundWork.delete(work));
+}
+
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
 export interface RunHandlers<Step> {
   /** Called before each step. The run pauses when this returns false. */
@@ -51,6 +63,7 @@ export class BackgroundRun<Step> {
     let lastProgressAtMs = performance.now();
     while (!signal.aborted && handlers.needsMoreSteps()) {
       if (slice.isExpired) await slice.yieldToEventLoop();
+      if (foregroundWork.size > 0) await Promise.allSettled(foregroundWork).then(() => slice.yieldToEventLoop());
       const step = await this.#steps.next();
       if (signal.aborted) return;
       handlers.onStep(step);

@@ -6,6 +6,7 @@ import { findRowByTime, type TimeMatch } from '../../../inspect/browse/find-time
 import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+import { prioritize } from '../../../inspect/replay/background-run.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import { getIndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { loadServerNames } from '../../../inspect/source/foreign/server-names.ts';
@@ -209,7 +210,7 @@ class Inspector {
         lastReadState = this.#state;
         const reusable = this.#isContentStale ? undefined : this.#screenContent;
         this.#isContentStale = false;
-        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows, reusable);
+        this.#screenContent = await prioritize(readScreenContent(lastReadState, this.#filter.rows, reusable));
       }
     } catch (error) {
       this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });
