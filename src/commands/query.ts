@@ -15,8 +15,9 @@ the query name and its input; the result is printed as JSON. Other state machine
 code is 2 if the state machine rejects the query.`;
 
   static override examples = [
-    '<%= config.bin %> <%= command.id %> size',
+    "<%= config.bin %> <%= command.id %> 'get greeting'",
     "<%= config.bin %> <%= command.id %> 'get greeting' --stale",
+    '<%= config.bin %> <%= command.id %> size   # a query that your own state machine defines',
   ];
 
   static override args = {

@@ -17,8 +17,8 @@ export class Status extends BaseCommand {
   static override summary = 'Show the state of every node, and diagnose cluster problems.';
 
   static override description =
-    prose`Queries each node directly, so it works without a leader. Lag is the number of log entries that a node is
-behind the leader. The exit code is 69 if no leader has a quorum. For a live view with more detail, use raft top.
+    prose`Queries each node directly, so it works without a leader. Lag is how far a node trails the leader, in log
+entries. The exit code is 69 if no leader has a quorum. For a live view with more detail, use raft top.
 
 For etcd, --endpoints (an alias of --server), --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER is
 ignored. All requests are read-only, except the login with --user. In a terminal, the command detects etcd on this host
@@ -35,7 +35,7 @@ If all members are down, pass their data directories, or copies of them, to see 
 
   static override strict = false;
 
-  static override args = { directories: optionalArgument('Data directories to compare, if all members are down.') };
+  static override args = { directories: optionalArgument('Data directories to compare.') };
 
   static override flags = { ...serverFlags, ...etcdFlags };
 

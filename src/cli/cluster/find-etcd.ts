@@ -22,7 +22,9 @@ export const etcdFlags = {
     aliases: ['endpoints'],
     description: `${serverFlags.server.description} For etcd, the default is $ETCDCTL_ENDPOINTS.`,
   },
-  cacert: createPemFlag('CA certificate for etcd, Consul, Nomad or Vault. Default: $ETCDCTL_CACERT.'),
+  cacert: createPemFlag(
+    'CA certificate for etcd, also used to identify Consul, Nomad and Vault. Default: $ETCDCTL_CACERT.',
+  ),
   cert: createPemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),
   key: createPemFlag('Client key for etcd. Default: $ETCDCTL_KEY.'),
   user: Flags.string({

@@ -23,11 +23,17 @@ import { optionalArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
 
-export const logArgument = {
-  log: optionalArgument(
-    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name. An etcd database or backup also works, except with raft log dump and raft log export. Default: the local cluster or, in a terminal, the server installed on this host.',
-  ),
-};
+/** Defines the LOG argument. `otherInputs` names what a command reads besides logs, as the subject of a sentence. */
+export function defineLogArgument(otherInputs?: string) {
+  const sentences = [
+    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name.',
+    ...(otherInputs === undefined ? [] : [`${otherInputs} also works.`]),
+    'Default: the local cluster or, in a terminal, the server installed on this host.',
+  ];
+  return { log: optionalArgument(sentences.join(' ')) };
+}
+
+export const logArgument = defineLogArgument('An etcd database or backup');
 
 export interface ResolvedLog {
   readonly location: LogLocation;

@@ -34,7 +34,7 @@ export const selectionFlags = {
   from: createIndexFlag('Start at this index.'),
   to: createIndexFlag('Stop after this index.'),
   since: createTimeFlag('Only entries since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
-  until: createTimeFlag('Only entries until this time.', { isEnd: true }),
+  until: createTimeFlag('Only entries up to this time.', { isEnd: true }),
   term: uint64Flag({ description: 'Only entries from this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
     description: 'Only entries of this kind. Can be repeated.',

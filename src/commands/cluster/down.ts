@@ -5,7 +5,7 @@ import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterDown extends BaseCommand {
-  static override summary = 'Stop all nodes of a local cluster and keep their data.';
+  static override summary = 'Stop all nodes in a local cluster and keep their data.';
 
   static override description =
     prose`If raft cluster up is running in another terminal, it exits too. The next raft cluster up reuses the data.`;

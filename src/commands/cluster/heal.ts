@@ -11,7 +11,7 @@ import { toTargetCluster } from '../../operate/target-cluster.ts';
 const RECONNECT_TIMEOUT_MS = 2_500;
 
 export class ClusterHeal extends BaseCommand {
-  static override summary = 'Heal a network partition of a local cluster.';
+  static override summary = 'Heal a network partition in a local cluster.';
 
   static override description = prose`Also removes any network faults left behind by a killed raft chaos.`;
 

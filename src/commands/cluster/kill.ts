@@ -2,7 +2,7 @@ import { prose } from '../../cli/base-command.ts';
 import { SignalCommand } from '../../cli/cluster/signal-command.ts';
 
 export class ClusterKill extends SignalCommand {
-  static override summary = 'Kill nodes of a local cluster with SIGKILL, to simulate a crash.';
+  static override summary = 'Kill nodes in a local cluster with SIGKILL, to simulate a crash.';
 
   static override description = prose`No acknowledged write is lost. To stop nodes cleanly, use raft cluster stop.`;
 

@@ -7,7 +7,7 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import { selectBlockedLinks, setLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterPartition extends BaseCommand {
-  static override summary = 'Isolate nodes of a local cluster from the others.';
+  static override summary = 'Isolate nodes in a local cluster from the others.';
 
   static override description =
     prose`The named nodes can still reach each other, and clients can still reach all nodes. The partition replaces any

@@ -2,7 +2,7 @@ import { prose } from '../../cli/base-command.ts';
 import { SignalCommand } from '../../cli/cluster/signal-command.ts';
 
 export class ClusterResume extends SignalCommand {
-  static override summary = 'Resume paused nodes of a local cluster with SIGCONT.';
+  static override summary = 'Resume paused nodes in a local cluster with SIGCONT.';
 
   static override description =
     prose`After a long pause, a node resets its timers, so that it does not mistake the pause for a failure of the

@@ -8,7 +8,7 @@ import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 
 export class ClusterStart extends BaseCommand {
-  static override summary = 'Start nodes of a local cluster that are not running.';
+  static override summary = 'Start stopped nodes in a local cluster.';
 
   static override description =
     prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips nodes

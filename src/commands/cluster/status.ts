@@ -6,7 +6,7 @@ import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterStatus extends BaseCommand {
-  static override summary = 'Show the processes of a local cluster.';
+  static override summary = 'Show the processes in a local cluster.';
 
   static override description =
     prose`Each node is running, paused, stopped, or removed from the cluster. To see what the nodes report, use raft status.`;

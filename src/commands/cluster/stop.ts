@@ -7,7 +7,7 @@ import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterStop extends BaseCommand {
-  static override summary = 'Stop nodes of a local cluster cleanly.';
+  static override summary = 'Stop nodes in a local cluster cleanly.';
 
   static override description =
     prose`A node that does not stop within ${STOP_GRACE_MS / 1000} s is killed. No acknowledged write is lost.`;

@@ -35,7 +35,7 @@ import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
 export class ClusterUp extends BaseCommand {
-  static override summary = 'Start a local cluster, with one process for each node.';
+  static override summary = 'Start a local cluster, with one process per node.';
 
   static override description =
     prose`The first run bootstraps the cluster; later runs reuse its nodes and data. Prints the output of the nodes

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts';
@@ -12,9 +12,7 @@ import { getField } from '../../net/http/json.ts';
 export class KvCas extends BaseCommand {
   static override summary = 'Set a key if it has the expected value (compare-and-swap).';
 
-  static override description =
-    prose`If the key has a different value, nothing changes and the exit code is 3. With --absent, the arguments are KEY
-VALUE, and the key must not exist.`;
+  static override description = 'If the condition does not hold, nothing changes and the exit code is 3.';
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting hello goodbye',

@@ -32,7 +32,7 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogDiff extends LogCommand {
-  static override summary = 'Compare the logs of a cluster, or the keys of two states.';
+  static override summary = 'Compare the logs of several members, or the keys of two states.';
 
   static override description =
     prose`Shows where the logs diverge, what each contains after that point, which one is newest, and the last index

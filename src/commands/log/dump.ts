@@ -1,7 +1,7 @@
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { logArgument } from '../../cli/log/find-log.ts';
+import { defineLogArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
@@ -27,7 +27,7 @@ node.`;
     `<%= config.bin %> <%= command.id %> node1 --where 'op == "put" && key.startsWith("user/")'`,
   ];
 
-  static override args = logArgument;
+  static override args = defineLogArgument();
   static override flags = { ...maskFlag, ...selectionFlags, ...dirFlags };
 
   async run(): Promise<void> {

@@ -7,7 +7,7 @@ import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
+import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
@@ -41,7 +41,7 @@ pass a data directory or --committed.`;
     '<%= config.bin %> <%= command.id %> node1 --format original --output original.log',
   ];
 
-  static override args = logArgument;
+  static override args = defineLogArgument();
 
   static override flags = {
     format: Flags.option({ description: 'Output format.', options: FORMATS, default: 'ndjson' as const })(),

@@ -54,7 +54,7 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
     plan: Flags.boolean({ hidden: true, exclusive: ['apply'] }),
     apply: Flags.boolean({ description: 'Repair the log.' }),
     from: Flags.string({
-      description: 'Take missing entries from the log of another node of the same cluster.',
+      description: "Copy missing entries from another member's log.",
       helpValue: 'LOG',
     }),
     ...dirFlags,

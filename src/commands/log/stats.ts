@@ -3,7 +3,7 @@ import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
+import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -22,9 +22,9 @@ export class LogStats extends LogCommand {
 
   static override description =
     prose`Counts entries and bytes (including entry headers) by kind, operation, key prefix, client, key, term and size.
-Nomad's entries are also counted by message type and job. A key prefix ends at the first "/" or ":", but Kubernetes keys
-are grouped by resource. etcd clients are identified by user, by Kubernetes component or node, or by the member that
-received the request ("via"). Safe to run on a live node.
+Nomad's entries are also counted by message type and job. Kubernetes keys are grouped by resource, not by prefix. etcd
+clients are identified by user, by Kubernetes component or node, or by the member that received the request ("via").
+Safe to run on a live node.
 
 For an etcd or Vault data directory, also shows what takes up space in the database and how to free it, unless you
 filter the entries. For the database file alone, or an etcd backup, shows only that report. For a Consul, Nomad or Vault
@@ -38,11 +38,11 @@ backup, counts rows by type or key prefix.`;
     '<%= config.bin %> <%= command.id %> backup.db',
   ];
 
-  static override args = logArgument;
+  static override args = defineLogArgument("Another system's database or backup");
 
   static override flags = {
     separators: Flags.string({
-      description: 'The characters that end a key prefix, normally slash and colon. Default: /:.',
+      description: 'The characters that end a key prefix. Default: /:.',
       helpValue: 'CHARACTERS',
     }),
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),

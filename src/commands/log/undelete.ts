@@ -47,7 +47,7 @@ cluster is modified.`;
     namespace: Flags.string({ char: 'n', description: 'Only this namespace and its objects.', helpValue: 'NAME' }),
     prefix: Flags.string({ description: 'Only keys with this prefix.', helpValue: 'PREFIX' }),
     since: createTimeFlag('Only deletions since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
-    until: createTimeFlag('Only deletions until this time.', { isEnd: true }),
+    until: createTimeFlag('Only deletions up to this time.', { isEnd: true }),
     output: Flags.string({
       char: 'o',
       description: 'Write to this new file (mode 0600).',

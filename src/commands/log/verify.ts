@@ -3,7 +3,7 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findInstalledLogs, listLogs } from '../../cli/log/choose-log.ts';
-import { findLog, logArgument, openPackedFile } from '../../cli/log/find-log.ts';
+import { defineLogArgument, findLog, openPackedFile } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -38,7 +38,7 @@ directory, a final object says whether the server would start, in fields such as
     '<%= config.bin %> <%= command.id %> etcd-snapshot.zip',
   ];
 
-  static override args = logArgument;
+  static override args = defineLogArgument('A snapshot, database or backup file');
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
   static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...dirFlags };
