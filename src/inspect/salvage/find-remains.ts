@@ -33,9 +33,8 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
   if (!stats.isDirectory()) return { databases: log ? [] : [await requireDatabase(path, name)], log };
   const databases: SourceFile[] = [];
-  const snapDirectories =
-    log && basename(resolve(path)) === 'wal' ? ['../snap', ...SNAP_DIRECTORIES] : SNAP_DIRECTORIES;
-  for (const directory of snapDirectories.map((each) => join(path, each))) {
+  const besideLog = log && basename(resolve(path)) === 'wal' ? [await findSiblingSnap(path)] : [];
+  for (const directory of [...besideLog, ...SNAP_DIRECTORIES.map((each) => join(path, each))]) {
     const names = (await listDirectory(directory)).filter((each) => DATABASE_NAME_PATTERN.test(each));
     for (const each of names.sort((a, b) => a.length - b.length))
       databases.push(await toSourceFile(join(directory, each), join(directory, each)));
@@ -48,6 +47,12 @@ export async function findRemains(path: string, name: string): Promise<Remains> 
   throw new RaftError('unsupported', `${name} is not etcd data. Only etcd data can be salvaged.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what to do about damage`],
   });
+}
+
+/** If `wal` is a symbolic link, `snap` can be next to the link or next to its target. */
+async function findSiblingSnap(walPath: string): Promise<string> {
+  const besideLink = join(walPath, '../snap');
+  return (await listDirectory(besideLink)).length > 0 ? besideLink : join(await realpath(walPath), '../snap');
 }
 
 /** Resolves the path, so that a file that was given twice does not count as a second copy of its own values. */

@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs';
+import { cpSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { findRemains } from '../../../src/inspect/salvage/find-remains.ts';
@@ -12,6 +12,13 @@ it.each(['.', 'member', 'member/wal'])('finds both the log and the database from
   const { databases, log } = await findRemains(join(DATA, directory), directory);
   expect(databases.map(({ name }) => name)).toEqual([join(DATA, 'member/snap/db')]);
   expect(log).toBeDefined();
+});
+
+it('finds the database through a link to the log', async () => {
+  const link = join(temporaryDirectory(), 'wal');
+  symlinkSync(join(DATA, 'member/wal'), link);
+  const path = realpathSync(join(DATA, 'member/snap/db'));
+  expect((await findRemains(link, link)).databases).toMatchObject([{ path }]);
 });
 
 it('finds the database in a data directory that is itself named wal', async () => {
