@@ -224,7 +224,14 @@ export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): 
 /** Lists the peers that the nodes have heard from, latest first. A configuration contains no names. */
 function listNamedPeers(probes: readonly Pick<ProbeResult, 'response'>[]): readonly KnownNode[] {
   const all = probes.flatMap(({ response }) => (response.type === 'report' && response.report.stats.contacts) || []);
-  return all.sort((a, b) => b.toMs - a.toMs).map(({ id, name }) => ({ id, name: name || null, url: '' }));
+  const running = listStatuses(probes);
+  return all
+    .sort((a, b) => b.toMs - a.toMs)
+    .map(({ id, name }) => {
+      // In commands, a name that a replacement has taken selects the replacement.
+      const isTaken = running.some((status) => status.name === name && status.id !== id);
+      return { id, name: name === '' || isTaken ? null : name, url: '' };
+    });
 }
 
 /** If two processes have the same id, the one at the configured address comes first, and counts as the node. */

@@ -37,6 +37,12 @@ it('a dead node has the latest name that any node heard, or else its address', (
   expect(getName({ 1: { stats: { contacts: [contact('3', '', -30, -20)] } } })).toBe('node-3');
 });
 
+it('a dead node does not keep a name that would select its running replacement', () => {
+  const { nodes } = overviewOf({ 1: { stats: { contacts: [contact('3', 'node2', -30, -20)] } }, 3: null });
+
+  expect(nodes.filter(({ name }) => name === 'node2')).toMatchObject([{ id: '2' }]);
+});
+
 it('a removed node has its name in the events', () => {
   const members = { voters: ['1', '2', '3'].map((id) => nodeId(id)), oldVoters: null, learners: [] };
   const membersBeforeEvents = { ...members, learners: [nodeId('4')] };
