@@ -11,7 +11,8 @@ import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 const SPLIT_EXPLANATION =
   'Each may have acknowledged writes that another lacks. This can happen after a restore, or a recovery with peers.json. Compare their keys with `raft log diff --keys`.';
 
-const ALONE_WARNING = 'Other members may have newer data. If any survive, compare them first with `raft log diff`.';
+export const ALONE_WARNING =
+  'Other members may have newer data. If any survive, compare them first with `raft log diff`.';
 
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [

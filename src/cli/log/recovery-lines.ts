@@ -5,6 +5,10 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** `onlyLog` is the argument of `--alone`. */
 export function renderRecovery(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
+  return [...(choice.warnings ?? []), ...renderAdvice(choice, onlyLog)];
+}
+
+function renderAdvice(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
   const { damagedServers } = choice;
   const suggestVerify = (log: string) => `  raft log verify ${quoteShellArg(log)}`;
   const steps = renderSteps(choice, onlyLog !== undefined);
@@ -18,9 +22,10 @@ export function renderRecovery(choice: RecoveryChoice, onlyLog: string | undefin
 
 function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: boolean): readonly string[] {
   if (rescue !== undefined) {
-    const steps = [`${rescue.log} is damaged${isAlone ? '' : ', but has the newest data'}.`, ...rescue.steps];
+    const standing = `, but ${rescue.isKnownNewest ? 'has' : 'may have'} the newest data`;
+    const steps = [`${rescue.log} is damaged${isAlone ? '' : standing}.`, ...rescue.steps];
     if (best === undefined || best.isRestore) return steps;
-    return [...steps, `To accept losing the newer writes, run \`raft log diff --alone ${quoteShellArg(best.log)}\`.`];
+    return [...steps, `To accept losing any newer writes, run \`raft log diff --alone ${quoteShellArg(best.log)}\`.`];
   }
   if (best === undefined) return [];
   const { log, command, notes, firstSteps = [], isRestore } = best;

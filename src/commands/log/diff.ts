@@ -7,7 +7,7 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog, listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
-import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
+import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -117,7 +117,9 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const recoveryChoice = await chooseRecoverySource(servers, summary, namesWithoutLog);
     const nextSteps = renderRecovery(recoveryChoice, flags.alone ? firstName : undefined);
-    if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions: nextSteps });
+    if (failure !== undefined && nextSteps.length === 0) throw failure;
+    const suggestions = flags.alone ? [ALONE_WARNING, ...nextSteps] : nextSteps;
+    if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions });
     const json = {
       // The summary, plus the deprecated keys that scripts may still read.
       ...(await addLegacyDiffKeys(summary, logs)),
@@ -127,7 +129,8 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     };
     const advice = nextSteps.length === 0 ? [] : ['', ...nextSteps.map((line) => this.rewriteSuggestedCommands(line))];
     this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
-    const failureCode = flags.alone && json.continueWith === null ? 'damaged' : findFailureCode(summary);
+    const needsRescue = json.continueWith === null || json.continueWith.isRestore === true;
+    const failureCode = flags.alone && needsRescue ? 'damaged' : findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }
 

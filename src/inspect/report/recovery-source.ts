@@ -1,21 +1,21 @@
 // Chooses the data from which to recover a cluster that has lost a majority: a server's log, or a "saved state" (a
 // snapshot or database next to a log).
 
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { createLogSource } from '../source/create-source.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';
+import { findMissingLogCase } from '../source/locate-any.ts';
 import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
-import { MISSING_LOG_CASES } from '../systems/formats.ts';
 import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
-import { findFact, type Remains, type RestorableState } from '../systems/log-format.ts';
+import type { RescueDiagnosis } from '../systems/log-format.ts';
 import type { DiffSummary, ServerLog } from './diff.ts';
 import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
@@ -39,8 +39,12 @@ export interface RecoveryChoice {
   readonly damagedServers: readonly string[];
   /** The damaged servers with entries that `best` lacks and that may have been acknowledged. */
   readonly newerServers: readonly string[];
-  /** Set if a repair or a salvage keeps more than `best`: the damaged server with the newest data, and the steps. */
-  readonly rescue?: { readonly log: string; readonly steps: readonly string[] } | undefined;
+  /** Set if a repair or a salvage may keep more than `best`: the damaged server, and the steps. */
+  readonly rescue?:
+    | { readonly log: string; readonly steps: readonly string[]; readonly isKnownNewest: boolean }
+    | undefined;
+  /** What to know before following any of the advice. */
+  readonly warnings?: readonly string[];
 }
 
 export interface ExaminedLog extends ServerLog {
@@ -48,12 +52,20 @@ export interface ExaminedLog extends ServerLog {
   readonly outcome?: VerifyOutcome;
 }
 
-interface Candidate {
-  readonly log: ExaminedLog;
-  /** The last entry in its log or saved state. */
-  readonly lastPosition: Position | undefined;
+/** What one server has, with or without a log. */
+interface ServerData extends RescueDiagnosis {
+  readonly name: string;
   /** The higher of its commit index and etcd's consistent index. */
   readonly commitIndex: bigint;
+  /** Whether the log is readable up to its end, ends in damage or a torn write, or has no entries. */
+  readonly logExtent: 'complete' | 'partial' | 'none';
+}
+
+interface Candidate {
+  readonly log: ExaminedLog;
+  readonly data: ServerData;
+  /** The last entry in its log or saved state. */
+  readonly lastPosition: Position | undefined;
   readonly standing: LogStanding['standing'];
   readonly isLogDamaged: boolean;
   readonly isUsable: boolean;
@@ -75,50 +87,49 @@ export async function examineLog(log: NamedLog, onProgress: OnProgress = () => {
   return { ...log, outcome, survivor: await readSurvivor(files, outcome.summary?.facts) };
 }
 
-/** Chooses the best intact server, or a saved state if that is newer. */
+/** Chooses the best intact server, or a saved state if that is newer. Errors: `configuration`. */
 export async function chooseRecoverySource(
   logs: readonly ExaminedLog[],
   summary: DiffSummary,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
+  if (!canRankServers(logs, summary)) return { best: undefined, damagedServers: [], newerServers: [] };
   const format = logs[0]?.location.segments[0].format;
-  const canRecover = format !== undefined || logs.every(({ location }) => getDataDirectory(location) !== undefined);
-  if (!canRecover || (logs.length > 0 && summary.newest.length === 0))
-    return { best: undefined, damagedServers: [], newerServers: [] };
   const discardsUncommitted = format?.quorumLossRecovery?.discardsUncommitted === true;
   const candidates = logs.map((log, logNumber) => toCandidate(log, summary, logNumber));
   const damaged = format === undefined ? [] : candidates.filter(({ isUsable }) => !isUsable);
-  const damagedServers = [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)];
-  let newestSavedState: NamedSavedState | undefined;
-  // An intact log wins a tie, because a rebuild keeps the history that a salvage drops.
-  const remains: (Remains & { name: string })[] = damaged
-    .toSorted((a, b) => Number(a.isLogDamaged) - Number(b.isLogDamaged))
-    .map(({ log, commitIndex }) => ({ name: log.name, commitIndex, suggestRescue: log.outcome?.suggestRescue }));
-  for (const name of directoriesWithoutLog) {
-    const state = await diagnoseOrphanedState(name);
-    newestSavedState = pickNewerSavedState(newestSavedState, name, state?.restorable);
-    if (state !== undefined) remains.push({ name, ...state });
-  }
+  const orphans: ServerData[] = [];
+  for (const name of directoriesWithoutLog) orphans.push(...(await examineOrphanedDatabase(name)));
+  const servers = [...orphans, ...candidates.map(({ data }) => data)];
+  const restorable = findNewestSavedState(servers);
   let bestServer: Candidate | undefined;
-  for (const candidate of candidates) {
-    newestSavedState = pickNewerSavedState(newestSavedState, candidate.log.name, candidate.log.outcome?.restorable);
-    if (
-      candidate.isUsable &&
-      (bestServer === undefined || isBetterCandidate(candidate, bestServer, discardsUncommitted))
-    )
+  for (const candidate of candidates.filter(({ isUsable }) => isUsable))
+    if (bestServer === undefined || isBetterCandidate(candidate, bestServer, discardsUncommitted))
       bestServer = candidate;
-  }
-  const keptIndex = maxBigInt(newestSavedState?.appliedIndex ?? 0n, bestServer?.commitIndex ?? 0n);
-  const ahead = remains.filter(({ commitIndex }) => commitIndex > keptIndex);
-  const salvageable = [...logs.map(({ name }) => name), ...directoriesWithoutLog.filter(hasEtcdDatabase)];
-  const rescue = suggestRescue(ahead, salvageable);
-  if (newestSavedState !== undefined && keptIndex > (bestServer?.commitIndex ?? 0n)) {
-    const { logName: log, commands } = newestSavedState;
+  const intactIndex = bestServer?.data.commitIndex ?? 0n;
+  const keptIndex = maxBigInt(restorable?.appliedIndex ?? 0n, intactIndex);
+  // An intact log wins a tie, because a rebuild keeps the history that a salvage drops.
+  const ahead = damaged
+    .toSorted((a, b) => Number(a.isLogDamaged) - Number(b.isLogDamaged))
+    .map(({ data }) => data)
+    .concat(orphans)
+    .filter((server) => server.commitIndex > keptIndex || isProgressUnknown(server));
+  const choice = {
+    damagedServers: [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)],
+    rescue: suggestRescue(ahead, servers),
+    warnings: [...orphans.map(warnAgainstStart), ...compareMemberLists(servers)],
+  };
+  if (restorable !== undefined && keptIndex > intactIndex) {
     const loss = describeLoss(keptIndex, candidates);
-    const best: RecoverySource = { log, command: commands.join('\n'), ...loss, isRestore: true };
-    return { best, damagedServers, newerServers: ahead.map(({ name }) => name), rescue };
+    const best: RecoverySource = {
+      log: restorable.name,
+      command: restorable.commands.join('\n'),
+      ...loss,
+      isRestore: true,
+    };
+    return { ...choice, best, newerServers: ahead.map(({ name }) => name) };
   }
-  if (bestServer === undefined) return { best: undefined, damagedServers, newerServers: [], rescue };
+  if (bestServer === undefined) return { ...choice, best: undefined, newerServers: [] };
   const { lastPosition } = bestServer;
   const newer = discardsUncommitted
     ? ahead
@@ -126,18 +137,66 @@ export async function chooseRecoverySource(
   const newerServers = newer.map(({ name }) => name);
   for (const path of format?.library === 'hashicorp/raft' ? directoriesWithoutLog : [])
     if (await hasStateAfter(path, lastPosition)) newerServers.push(path);
-  return { best: suggestRecovery(bestServer, candidates), damagedServers, newerServers, rescue };
+  return { ...choice, best: suggestRecovery(bestServer, candidates), newerServers };
 }
 
-function suggestRescue(damaged: readonly (Remains & { name: string })[], allNames: readonly string[]) {
-  const newestFirst = damaged.toSorted((a, b) => compareBigInts(b.commitIndex, a.commitIndex));
-  const server = newestFirst.find((each) => each.suggestRescue);
-  const steps = server?.suggestRescue?.(allNames.filter((name) => name !== server.name).map(quoteShellArg));
-  return server && steps && { log: server.name, steps };
+/** False if the logs conflict or may have split, or for raft's own log files outside their data directories. */
+function canRankServers(logs: readonly ExaminedLog[], summary: DiffSummary): boolean {
+  const format = logs[0]?.location.segments[0].format;
+  if (format === undefined && logs.some(({ location }) => getDataDirectory(location) === undefined)) return false;
+  if (summary.newest.length > 0 || logs.length === 0) return true;
+  return summary.logs.every(({ last }) => last === null) && logs.some(({ outcome }) => outcome?.recorded);
 }
 
-export function hasEtcdDatabase(dataDirectory: string): boolean {
-  return existsSync(join(dataDirectory, 'member/snap/db'));
+/** Whether damage hides how far a server got, both in its log and in its database. It may be the newest. */
+function isProgressUnknown({ recorded, logExtent }: ServerData): boolean {
+  return logExtent !== 'complete' && recorded !== undefined && recorded.appliedIndex === undefined;
+}
+
+function suggestRescue(ahead: readonly ServerData[], all: readonly ServerData[]) {
+  // A server of unknown progress comes first: its salvage reads all servers, while a rebuild would ignore it.
+  const server = ahead
+    .toSorted((a, b) => compareBigInts(b.commitIndex, a.commitIndex))
+    .toSorted((a, b) => Number(isProgressUnknown(b)) - Number(isProgressUnknown(a)))
+    .find((each) => each.suggestRescue);
+  const steps = server?.suggestRescue?.(all.filter((each) => each !== server).map(({ name }) => quoteShellArg(name)));
+  return server && steps && { log: server.name, steps, isKnownNewest: !isProgressUnknown(server) };
+}
+
+function warnAgainstStart({ name }: ServerData): string {
+  return `Do not start etcd on ${name} as it is: it would create a new log, and could lose its next writes.`;
+}
+
+/**
+ * Without entries, only the member list ties a database to the history of the other servers. Returns a warning for
+ * each such database whose list differs, and throws `configuration` if it shares no member with another server.
+ */
+function compareMemberLists(servers: readonly ServerData[]): readonly string[] {
+  const lists = servers.flatMap((each) => (each.recorded?.memberIds.length ? { ...each, ...each.recorded } : []));
+  return lists
+    .filter(({ logExtent }) => logExtent === 'none')
+    .flatMap(({ name, memberIds }) => {
+      const differing = lists.filter((other) => other.memberIds.join() !== memberIds.join());
+      const stranger = differing.find((other) => !other.memberIds.some((id) => memberIds.includes(id)));
+      if (stranger !== undefined)
+        throw new RaftError(
+          'configuration',
+          `The databases of ${name} and ${stranger.name} have no member in common.`,
+          {
+            suggestions: ['Use data from the same cluster.'],
+          },
+        );
+      return differing
+        .slice(0, 1)
+        .map(
+          (other) =>
+            `!! ${name} and ${other.name} list different members. If one was already recovered, each may have writes that the other lacks. Compare their databases with \`raft log diff --keys\` first.`,
+        );
+    });
+}
+
+export function hasEtcdDatabase(directory: string): boolean {
+  return findMissingLogCase(directory)?.diagnoseState !== undefined;
 }
 
 /** A member of etcd learns of a commit after the client does, so its last entries may have been acknowledged. */
@@ -152,7 +211,7 @@ function describeLoss(keptIndex: bigint, all: readonly Candidate[]): Pick<Recove
   return { notes, firstSteps };
 }
 
-function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: readonly Candidate[]): RecoverySource {
+function suggestRecovery({ log, data, lastPosition }: Candidate, all: readonly Candidate[]): RecoverySource {
   const { name, location, survivor } = log;
   const [{ format }] = location.segments;
   if (format === undefined) {
@@ -162,7 +221,7 @@ function suggestRecovery({ log, commitIndex, lastPosition }: Candidate, all: rea
   }
   if (format.quorumLossRecovery !== undefined) {
     const command = log.outcome?.asOnlyMember?.commands.join('\n');
-    return { log: name, command: command ?? '', ...describeLoss(commitIndex, all) };
+    return { log: name, command: command ?? '', ...describeLoss(data.commitIndex, all) };
   }
   const others = all.flatMap((each) => each.log.survivor ?? []);
   const { command, notes } = suggestPeersRecovery(survivor, others, format.system === 'raft-wal');
@@ -183,42 +242,49 @@ async function hasStateAfter(path: string, position: Position | undefined): Prom
   return survivors.some(({ state }) => isNewerPosition(state, position));
 }
 
-interface NamedSavedState extends RestorableState {
-  readonly logName: string;
+function findNewestSavedState(servers: readonly ServerData[]) {
+  return servers
+    .flatMap(({ name, restorable }) => (restorable === undefined ? [] : { name, ...restorable }))
+    .sort((a, b) => compareBigInts(b.appliedIndex, a.appliedIndex))
+    .at(0);
 }
 
-function pickNewerSavedState(
-  current: NamedSavedState | undefined,
-  logName: string,
-  candidate: RestorableState | undefined,
-): NamedSavedState | undefined {
-  return candidate !== undefined && candidate.appliedIndex > (current?.appliedIndex ?? 0n)
-    ? { logName, ...candidate }
-    : current;
-}
-
-async function diagnoseOrphanedState(path: string): Promise<Remains | undefined> {
-  const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
-  return await missingLogCase?.diagnoseState?.(createServerFiles(join(path, dirname(missingLogCase.file))));
+/** Examines a directory without a log. Returns an empty list unless it has an etcd database. */
+async function examineOrphanedDatabase(name: string): Promise<readonly ServerData[]> {
+  const missingLogCase = findMissingLogCase(name);
+  const state = await missingLogCase?.diagnoseState?.(createServerFiles(join(name, dirname(missingLogCase.file))));
+  if (state === undefined) return [];
+  return [{ ...state, name, commitIndex: state.recorded?.appliedIndex ?? 0n, logExtent: 'none' }];
 }
 
 function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number): Candidate {
   const summary = requirePresent(logs[logNumber], 'the summary of a log');
-  const { isDamaged, committedThrough, standing } = summary;
+  const { isDamaged, committedThrough, standing, endsInDamage, problems } = summary;
   const { index, term } = summary.newerState ?? { index: summary.last, term: summary.lastTerm };
   const lastPosition = index === null || term === null ? undefined : { index: BigInt(index), term: BigInt(term) };
   // Since etcd 3.5.22, --force-new-cluster also keeps the entries that the database has already applied.
-  const facts = log.outcome?.states?.find(({ ok }) => ok)?.facts ?? [];
-  const commitIndex = maxBigInt(BigInt(committedThrough), BigInt(findFact(facts, 'consistentIndex') ?? 0));
+  const commitIndex = maxBigInt(BigInt(committedThrough), log.outcome?.recorded?.appliedIndex ?? 0n);
+  const hasTornTail = problems > 0 && !isDamaged;
+  const logExtent = endsInDamage || hasTornTail ? 'partial' : 'complete';
+  const data: ServerData = {
+    ...log.outcome,
+    name: log.name,
+    commitIndex,
+    logExtent: lastPosition ? logExtent : 'none',
+  };
   const hasData = lastPosition !== undefined || commitIndex > 0n;
   const canRunAlone = log.outcome?.asOnlyMember !== undefined || log.outcome?.isDataUsable === true;
   const isUsable = !isDamaged && hasData && (log.outcome?.ok !== false || canRunAlone);
-  return { log, lastPosition, commitIndex, standing, isLogDamaged: isDamaged, isUsable };
+  return { log, data, lastPosition, standing, isLogDamaged: isDamaged, isUsable };
 }
 
 /** If the recovery discards the entries beyond a server's commit index, the higher commit index wins. */
 function isBetterCandidate(one: Candidate, other: Candidate, discardsUncommitted: boolean): boolean {
-  if (discardsUncommitted && one.commitIndex !== other.commitIndex) return one.commitIndex > other.commitIndex;
+  const commitLead = one.data.commitIndex - other.data.commitIndex;
+  if (discardsUncommitted && commitLead !== 0n) return commitLead > 0n;
+  // A voter can continue with its files, while a learner's must be restored.
+  const [isLearner, isOtherLearner] = [one.log.outcome?.isLearner === true, other.log.outcome?.isLearner === true];
+  if (isLearner !== isOtherLearner) return isOtherLearner;
   const [isNewest, isOtherNewest] = [one.standing === 'newest', other.standing === 'newest'];
   return isNewest === isOtherNewest ? isNewerPosition(one.lastPosition, other.lastPosition) : isNewest;
 }

@@ -4,7 +4,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
-import type { ForeignFormat, LogFileLayout } from '../systems/log-format.ts';
+import type { ForeignFormat, LogFileLayout, MissingLogCase } from '../systems/log-format.ts';
 import { createServerFiles, listDirectory } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
@@ -32,9 +32,14 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
   });
 }
 
+/** Recognizes the system of a data directory that has no log. */
+export function findMissingLogCase(path: string): MissingLogCase | undefined {
+  return MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
+}
+
 /** Called when `path` has no log. Throws, with recovery advice, if `path` looks like a foreign data directory. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
-  const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
+  const missingLogCase = findMissingLogCase(path);
   if (missingLogCase === undefined) return;
   const { file, isSafeToStart, suggestRecovery } = missingLogCase;
   const [code, message] = isSafeToStart

@@ -13,5 +13,7 @@ export const STATE_FORMATS: readonly StateFormat[] = [ETCD_DATABASE_FORMAT, VAUL
 /** The ways to recognize the data directory of a server whose log is missing. */
 export const MISSING_LOG_CASES: readonly MissingLogCase[] = [
   ...STATE_FORMATS.map(({ missingLogCase }) => missingLogCase),
+  // A copy of etcd's `member` directory.
+  { ...ETCD_DATABASE_FORMAT.missingLogCase, file: 'snap/db' },
   ...MISSING_RAFT_DB_CASES,
 ];

@@ -138,8 +138,18 @@ export interface StartupDiagnosis {
   readonly restorable?: RestorableState | undefined;
   /** Set if the server's own data is good: the last entry that it keeps as the only member, and the commands for that. */
   readonly asOnlyMember?: RestorableState | undefined;
+  readonly isLearner?: boolean;
+  /** What etcd's database records, even if it is damaged. Undefined if there is no database. */
+  readonly recorded?: RecordedProgress | undefined;
   /** Returns the steps that recover the most from a damaged server, together with the data directories of others. */
   readonly suggestRescue?: ((otherQuotedPaths: readonly string[]) => readonly string[]) | undefined;
+}
+
+export interface RecordedProgress {
+  /** The last entry that the database has applied; undefined if damage hides it. */
+  readonly appliedIndex: bigint | undefined;
+  /** Sorted. Empty if damage may hide some of them. */
+  readonly memberIds: readonly string[];
 }
 
 export interface DatabaseDiskUsage {
@@ -190,11 +200,11 @@ export interface MissingLogCase {
   readonly isSafeToStart?: true;
   /** Returns lines of advice. Paths in `files` are relative to the directory of `file`. */
   suggestRecovery(files: ServerFiles): readonly string[] | Promise<readonly string[]>;
-  diagnoseState?(files: ServerFiles): Promise<Remains>;
+  diagnoseState?(files: ServerFiles): Promise<RescueDiagnosis>;
 }
 
-/** What is left of a server that cannot start. `commitIndex` is 0 if damage hides it. */
-export type Remains = Pick<StartupDiagnosis, 'restorable' | 'suggestRescue'> & { readonly commitIndex: bigint };
+/** What can be recovered from a server that cannot start. */
+export type RescueDiagnosis = Pick<StartupDiagnosis, 'recorded' | 'restorable' | 'suggestRescue'>;
 
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {

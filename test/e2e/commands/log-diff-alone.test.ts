@@ -41,10 +41,12 @@ it('fails without a recovery for a member that is damaged or was removed', async
   }
 });
 
-it('warns that etcd cannot force a new cluster from a learner', async () => {
+it('restores the data of a learner, from which etcd cannot force a new cluster', async () => {
   const directory = temporaryDirectory();
   unpackFixture('etcd/learner.tar.br', directory);
-  expect((await diff('--alone', directory)).stdout).toMatch(/as a learner.*etcdutl.*--force-new-cluster/s);
+  const { stdout } = await diff('--alone', directory);
+  expect(stdout).toMatch(/is a learner.*\n {2}etcdutl snapshot restore/s);
+  expect(stdout).not.toMatch(/^[^#\n]*--force-new-cluster/m);
 });
 
 it('shows how to write peers.json for a server of Nomad', async () => {

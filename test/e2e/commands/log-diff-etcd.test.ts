@@ -57,13 +57,15 @@ it('rebuilds a damaged database, and says what a lone survivor needs afterwards'
     expect(stdout).toMatch(/rebuild its database.*no quorum.*raft log diff --alone m`/s);
 });
 
-it('does not send a member without a log back to diff', async () => {
+it('shows how to recover from a member without a log, and warns against starting it', async () => {
   const { cwd, log } = createMembers('no-log', 'intact');
   rmSync(join(cwd, 'no-log/member/wal'), { recursive: true });
   const [alone, compared] = await Promise.all([log('diff', '--alone', 'no-log'), log('diff', 'no-log', 'intact')]);
   expect(alone).toMatchObject({ code: 65, stderr: expect.stringContaining('restore no-log/member/snap/db') });
   expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('continue with intact') });
-  expect(alone.stderr + compared.stderr).not.toMatch(/raft log diff|Replace this one/);
+  expect(alone.stderr).toContain('Other members may have newer data.');
+  expect(compared.stderr).not.toMatch(/raft log diff|Replace this one/);
+  for (const { stderr } of [alone, compared]) expect(stderr).toContain('Do not start etcd on no-log');
 });
 
 it('salvages the damaged database of a member without a log, if it is the newest', async () => {

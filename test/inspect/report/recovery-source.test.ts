@@ -67,8 +67,7 @@ describe('the server to continue with', () => {
 
   it('is the member of etcd whose database is ahead of all commit indexes', async () => {
     const member = await examine(join(FIXTURES, 'etcd/kubernetes'));
-    const facts = [{ name: 'consistentIndex', value: '9999' }];
-    const outcome = { ok: true, advice: [], states: [{ file: 'db', ok: true, facts, problems: [] }] };
+    const outcome = { ok: true, advice: [], recorded: { appliedIndex: 9999n, memberIds: [] } };
     const { best } = await compare([member, { ...member, name: 'ahead', outcome }]);
     expect(best).toMatchObject({
       log: 'ahead',

@@ -1,5 +1,12 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { CheckedLog, Remains, RestorableState, ServerFiles, StartupDiagnosis } from '../log-format.ts';
+import type {
+  CheckedLog,
+  RecordedProgress,
+  RescueDiagnosis,
+  RestorableState,
+  ServerFiles,
+  StartupDiagnosis,
+} from '../log-format.ts';
 import { findFact, findUnusedName } from '../log-format.ts';
 import {
   type AdviceContext,
@@ -23,10 +30,7 @@ const UNLISTED_MEMBER_WARNING =
 
 const RESCUE_INTRO = 'If most members are lost, stop them all and';
 
-const LEARNER_WARNING = [
-  '# The database lists this member as a learner. Unless it was promoted, the steps below make etcd panic.',
-  '# Use a voter instead, or restore member/snap/db with etcdutl snapshot restore --skip-hash-check.',
-];
+const LEARNER_NOTE = '# This member is a learner, so --force-new-cluster would panic. Restore its data instead.';
 
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
@@ -45,26 +49,29 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const { rejoin, continueAlone } = buildProcedures(context);
   // `--force-new-cluster` discards the entries after the commit index, but not what the database has applied.
   const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));
-  const asOnlyMember = {
-    appliedIndex,
-    commands: [...(context.self?.isLearner ? LEARNER_WARNING : []), ...continueAlone],
-  };
+  const isLearner = context.self?.isLearner === true;
+  const asOnlyMember = { appliedIndex, commands: isLearner ? listLearnerRecovery(context) : continueAlone };
+  const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
-    if (memberFiles === undefined) return { stateReports, advice: [], asOnlyMember };
+    if (memberFiles === undefined) return { ...common, advice: [], asOnlyMember };
     const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];
-    return { stateReports, ...describeStartup(memberFiles, context), advice, asOnlyMember };
+    return { ...common, ...describeStartup(memberFiles, context), advice, asOnlyMember };
   }
   const rebuild = suggestRebuild(context, memberFiles, log);
+  // Without a quorum, a rebuild stops at the log's commit index, which can trail what the database had applied.
   const suggestRescue = (others: readonly string[]) =>
-    rebuild.length > 0 ? rebuild : suggestRestore(RESCUE_INTRO, context, others);
+    rebuild.length > 0 && (appliedIndex === log.committedThrough || context.members.length === 1)
+      ? rebuild
+      : suggestRestore(RESCUE_INTRO, context, others);
+  const fallbackNote = rebuild.length === 0 ? [] : ['Use the steps below only if the rebuild fails.'];
   const remedySteps = {
-    replace: [...rebuild, ...suggestMemberReplacement(context)],
+    replace: [...rebuild, ...fallbackNote, ...suggestMemberReplacement(context)],
     'add again': ['To rebuild it from the other members:', ...indent(rejoin)],
     'free space': suggestFreeingSpace(context),
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
-    stateReports,
+    ...common,
     failure: failure?.text,
     advice: [...(failure?.notes ?? []), ...remedySteps, ...suggestDisarming(context, memberFiles)],
     // `add again` means that the member was removed. Its database no longer lists it, so do not offer a restore.
@@ -113,13 +120,33 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
 }
 
 /** Returns how to restore or salvage the database of a member that has no WAL. */
-export async function diagnoseDatabaseWithoutWal(files: ServerFiles): Promise<Remains> {
+export async function diagnoseDatabaseWithoutWal(files: ServerFiles): Promise<RescueDiagnosis> {
   const context = await collectAdviceContext(undefined, files, await readMemberDatabase(files));
   return {
-    commitIndex: BigInt(context.database?.consistentIndex ?? 0),
+    recorded: getRecordedProgress(context),
     restorable: buildRestorableState(context),
     suggestRescue: (others) => suggestRestore(RESCUE_INTRO, context, others),
   };
+}
+
+function getRecordedProgress({ database }: AdviceContext): RecordedProgress | undefined {
+  if (database === undefined) return undefined;
+  const { isReadable, consistentIndex, members } = database;
+  return {
+    appliedIndex: isReadable || consistentIndex > 0 ? BigInt(consistentIndex) : undefined,
+    memberIds: isReadable ? members.map(({ id }) => id).sort() : [],
+  };
+}
+
+function listLearnerRecovery(context: AdviceContext): readonly string[] {
+  if (canRestoreAllCommits(context)) return [LEARNER_NOTE, ...buildProcedures(context).restore];
+  const { restore } = buildProcedures({ ...context, database: undefined });
+  return [LEARNER_NOTE, ...formatSalvage(context, [context.salvageSource]), ...restore];
+}
+
+function canRestoreAllCommits(context: AdviceContext): boolean {
+  const { database, commitIndex } = context;
+  return !buildProcedures(context).restoresBackup && database?.ok === true && database.consistentIndex >= commitIndex;
 }
 
 function buildRestorableState(context: AdviceContext): RestorableState | undefined {
@@ -141,7 +168,6 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
     'Its log is intact from entry 1, so let etcd rebuild its database from it. No writes are lost:',
     ...indent(rebuild),
     ...(context.members.length === 1 ? [] : [quorumStep]),
-    'Use the steps below only if the rebuild fails.',
   ];
 }
 
@@ -157,12 +183,11 @@ function suggestMemberReplacement(context: AdviceContext): readonly string[] {
 
 /** A salvage has no history, so it is only for a database that lacks something. `others` are quoted directories. */
 function suggestRestore(intro: string, context: AdviceContext, others: readonly string[] = []): readonly string[] {
-  const { database, commitIndex, members } = context;
-  const { restore, restoresBackup } = buildProcedures(context);
-  if (!restoresBackup && database?.ok && database.consistentIndex >= commitIndex)
+  const { database, members } = context;
+  if (canRestoreAllCommits(context))
     return [
-      `${intro} restore this database. That loses any writes after entry ${database.consistentIndex}:`,
-      ...indent(restore),
+      `${intro} restore this database. That loses any writes after entry ${database?.consistentIndex}:`,
+      ...indent(buildProcedures(context).restore),
     ];
   return [
     `${intro} salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.`,

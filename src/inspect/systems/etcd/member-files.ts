@@ -81,8 +81,11 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
   });
   const sequenceGap = findSequenceGap(walNames);
   const alarms = listAlarms(database, wal);
+  // A lost end of the log looks like a torn write. Only the database's index tells them apart.
+  const mayLackEnd = database?.isReadable === false && database.consistentIndex === 0 && wal.stopPoint?.hasTrailingData;
   // A stale database can have the version from before an upgrade.
   const canRebuild =
+    !mayLackEnd &&
     SNAPSHOT_SOURCES.get(/^\d+\.\d+/.exec(wal.clusterVersion)?.[0] ?? '') === 'file' &&
     hasWholeHistory(wal, database?.consistentIndex ?? 0);
   return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms, canRebuild };

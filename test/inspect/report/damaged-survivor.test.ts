@@ -1,0 +1,120 @@
+// The member `newer` of a real etcd has entry 22, and the intact `behind` has entry 16. However `newer` is damaged, the
+// advice must not drop its writes without saying so.
+
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { diffLogs } from '../../../src/inspect/report/diff.ts';
+import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../../src/inspect/report/recovery-source.ts';
+import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
+const DATABASE = 'member/snap/db';
+const PAGE_BYTES = 4096;
+const END_OF_ENTRY_22 = 2640;
+const BEHIND = fixturePath('etcd/lagging/m3');
+
+type Damage = (member: string) => void;
+
+function edit(file: string, change: (bytes: Buffer) => Buffer): Damage {
+  return (member) => writeFileSync(join(member, file), change(readFileSync(join(member, file))));
+}
+
+function replaceInDatabase(before: string, after: string): Damage {
+  return edit(DATABASE, (bytes) => Buffer.from(bytes.toString('latin1').replaceAll(before, after), 'latin1'));
+}
+
+const removeLog: Damage = (member) => rmSync(join(member, 'member/wal'), { recursive: true });
+
+const LOG_DAMAGE: readonly (readonly [string, Damage])[] = [
+  ['missing', removeLog],
+  ['all zeros', edit(WAL, (bytes) => bytes.fill(0))],
+  ['zeros from a sector on', edit(WAL, (bytes) => bytes.fill(0, 1536))],
+  ['garbage from a sector on', edit(WAL, (bytes) => bytes.fill(1, 1536))],
+];
+
+/** Breaks the key of the record at revision 14. */
+const damageLastRecord = replaceInDatabase('\x0e_\0\0\0\0\0\0\0\0', '\x0e?\0\0\0\0\0\0\0\0');
+
+const DATABASE_DAMAGE: readonly (readonly [string, Damage])[] = [
+  ['meta pages', edit(DATABASE, (bytes) => bytes.fill(0, 0, 2 * PAGE_BYTES))],
+  ['last record', damageLastRecord],
+];
+
+function createNewer(...damages: Damage[]): string {
+  const member = join(temporaryDirectory(), 'newer');
+  cpSync(fixturePath('etcd/lagging/m1'), member, { recursive: true });
+  for (const damage of damages) damage(member);
+  return member;
+}
+
+async function examine(name: string): Promise<ExaminedLog> {
+  return await examineLog({ name, location: await locateAnyLog(name), writerStatus: 'none' });
+}
+
+async function chooseAmong(logs: readonly ExaminedLog[], withoutLog: readonly string[] = []) {
+  const differences = diffLogs(logs, {});
+  let step = await differences.next();
+  while (step.done !== true) step = await differences.next();
+  return await chooseRecoverySource(logs, step.value, withoutLog);
+}
+
+async function choose(...members: string[]) {
+  const withoutLog = members.filter((member) => !existsSync(join(member, WAL)));
+  const logs = await Promise.all(members.filter((member) => !withoutLog.includes(member)).map(examine));
+  return await chooseAmong(logs, withoutLog);
+}
+
+it.each(LOG_DAMAGE)('restores the intact database if the log is %s', async (_, damage) => {
+  const newer = createNewer(damage);
+  for (const choice of [await choose(BEHIND, newer), await choose(newer)])
+    expect(choice).toMatchObject({ best: { log: newer, isRestore: true }, rescue: undefined });
+});
+
+it.each(LOG_DAMAGE.flatMap(([log, a]) => DATABASE_DAMAGE.map(([part, b]) => [log, part, a, b] as const)))(
+  'salvages if the log is %s and the database has lost its %s',
+  async (_, part, ...damages) => {
+    const newer = createNewer(...damages);
+    const [compared, alone] = [await choose(BEHIND, newer), await choose(newer)];
+
+    expect(compared).toMatchObject({ newerServers: [newer], rescue: { isKnownNewest: part !== 'meta pages' } });
+    for (const { rescue } of [compared, alone]) expect(rescue?.steps.join()).toContain('raft log salvage');
+  },
+);
+
+it('rebuilds from an intact log only if that shows every applied entry as committed', async () => {
+  const dropLastCommit = edit(WAL, (bytes) => bytes.fill(0, END_OF_ENTRY_22));
+  const complete = await choose(createNewer(damageLastRecord));
+  const trailing = await choose(createNewer(damageLastRecord, dropLastCommit));
+
+  expect(complete.rescue?.steps.join()).toContain('rebuild its database');
+  expect(trailing.rescue?.steps.join()).toContain('raft log salvage');
+});
+
+it('finds the database in a copy of `member` that has no log', async () => {
+  const copy = join(temporaryDirectory(), 'copy');
+  renameSync(join(createNewer(removeLog), 'member'), copy);
+
+  expect((await choose(BEHIND, copy)).best).toMatchObject({ log: copy, isRestore: true });
+});
+
+it('refuses to rank a database of another cluster', async () => {
+  await expect(choose(fixturePath('etcd/kubernetes'), createNewer(removeLog))).rejects.toThrow('no member in common');
+});
+
+it('warns if a database without a log lists other members', async () => {
+  const changed = createNewer(removeLog, replaceInDatabase('9e85cc091d4d15bb', '9e85cc091d4d15bc'));
+
+  expect((await choose(BEHIND, changed)).warnings?.join()).toContain('list different members');
+  expect((await choose(BEHIND, createNewer(removeLog))).warnings?.join()).not.toContain('list different members');
+});
+
+it('prefers a voter to a learner only if it has as many commits', async () => {
+  const [voter, behind] = [await examine(createNewer()), await examine(BEHIND)];
+  const learner = { ...voter, name: 'learner', outcome: { ok: true, advice: [], ...voter.outcome, isLearner: true } };
+
+  expect((await chooseAmong([learner, voter])).best?.log).toBe(voter.name);
+  expect((await chooseAmong([behind, learner])).best?.log).toBe('learner');
+});
