@@ -1,7 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import { isRevisionLog, locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
 import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { BaseCommand } from '../base-command.ts';
 import { addBackups } from './backup-flag.ts';
@@ -51,6 +53,15 @@ export abstract class LogCommand extends BaseCommand {
       ? { location: locateRevisions(path, name), writerStatus: 'none' }
       : await this.requireLog(name, flags.dir);
     return { ...log, location: await addBackups(log.location, flags.backup) };
+  }
+
+  /** Warns if the output reflects etcd's entries up to `lastIndex`, although a recovery might drop some of them. */
+  protected async warnIfUncommitted(location: LogLocation, lastIndex: bigint): Promise<void> {
+    const source = createLogSource(location);
+    if (source.system !== 'etcd' || isRevisionLog(location) || this.jsonEnabled()) return;
+    const commitIndex = await source.readCommitIndex();
+    if (lastIndex > commitIndex)
+      this.note(`This includes entries after index ${commitIndex}, which the log does not show as committed.`);
   }
 
   /** Text for people is masked unless `--secrets` is given. Output for programs is masked only with `--mask`. */

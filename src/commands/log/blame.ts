@@ -63,6 +63,7 @@ does for clients with a TLS certificate. To identify Kubernetes users, pass --au
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
+    let lastIndex = '0';
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const keyHistory = await readKeyHistory(createLogSource(location), key, {
@@ -83,11 +84,13 @@ does for clients with a TLS certificate. To identify Kubernetes users, pass --au
         if (write !== undefined && sender === undefined) unnamedCount++;
         if (this.jsonEnabled()) await this.writeJson(audit ? { ...change, audit: sender ?? null } : change);
         else await this.write(renderer.render(change, sender));
+        lastIndex = change.index;
         // A change that the state machine rejected is listed, but does not count.
         hasFoundChange ||= change.refusal == null;
       }
       return keyHistory;
     });
+    await this.warnIfUncommitted(location, BigInt(lastIndex));
     if (unnamedCount > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
     else if (unnamedCount > 0 && !this.jsonEnabled())

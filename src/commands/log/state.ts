@@ -175,6 +175,7 @@ defineMachine.`;
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
+    if (state.index > commitIndex) await this.warnIfUncommitted(location, state.index);
     return { ...state, commitIndex };
   }
 

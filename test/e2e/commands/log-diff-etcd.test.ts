@@ -114,3 +114,13 @@ it('a salvage reports a value that the log corrects, and its output has keys but
   expect(readFileSync(join(cwd, 'flipped.db')).includes('last leader')).toBe(false);
   expect((await log('state', 'flipped.db')).stdout).toMatch(/^\d+ keys in this database:/);
 });
+
+it('state and blame say if they show a write that a recovery would drop', async () => {
+  const { cwd, log } = createMembers('m');
+  rmSync(join(cwd, 'm/member/snap'), { recursive: true });
+  writeFileSync(join(cwd, 'm', WAL), buildLog(5, 4));
+  const commands = ['state m', 'blame k5 m', 'state m --at 4', 'blame k4 m'];
+  const results = await Promise.all(commands.map((command) => log(...command.split(' '))));
+  expect(results.map(({ code }) => code)).toEqual([0, 0, 0, 0]);
+  expect(results.map(({ stderr }) => stderr.includes('entries after index 4'))).toEqual([true, true, false, false]);
+});
