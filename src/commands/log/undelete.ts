@@ -91,6 +91,9 @@ cluster is modified.`;
       for (const { json, line } of rows) await this.writeResult(json, () => line);
       if (!this.jsonEnabled() && rows.some(({ line }) => /^[~>]/.test(line)))
         this.note('~ marks an estimated time. > means at some point after that time.');
+      const choice = isChosen || since !== undefined ? '' : 'name what you need and ';
+      if (rows.length > 0 && !this.jsonEnabled())
+        this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
       if (rows.length > 0) return;
       throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
         suggestions: [BACKUP_ADVICE],

@@ -27,6 +27,12 @@ it('lists what users deleted, and groups the objects of a namespace', async () =
   expect((await undelete('deployment/nothing')).code).toBe(3);
 });
 
+it('says that listing restores nothing, and what to add', async () => {
+  const [all, one] = await Promise.all([undelete(), undelete('deployment/api')]);
+  expect(all.stderr).toContain('name what you need and add --output FILE.');
+  expect(one.stderr).toContain('Nothing was restored. To get a file that you can apply, add --output FILE.');
+});
+
 it('writes a namespace as it was before its deletion began, in an order that works', async () => {
   const path = join(temporaryDirectory(), 'shop.yaml');
   const { stdout } = await undelete('--namespace', 'shop', '--secrets', '--output', path);
