@@ -97,7 +97,7 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
     throw cause instanceof RaftError ? cause : createReadError(path, cause);
   });
   if (snapshot !== undefined) return snapshot;
-  throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {
+  throw new RaftError('damaged', `${path} is not a snapshot that raft wrote, or it is damaged.`, {
     suggestions: [
       'raft snapshot save FILE   # saves the state of a running cluster',
       'raft log verify FILE      # checks a backup of etcd, Consul, Nomad or Vault',

@@ -22,3 +22,9 @@ describe('a packed backup', () => {
     expect(JSON.parse(stdout)).toMatchObject({ file: '-', ok: false, problems: ['it is truncated'] });
   });
 });
+
+it('backup verify names the command that checks a single file', async () => {
+  const { code, stderr } = await raft(['backup', 'verify', import.meta.filename]);
+  expect(code).toBe(66);
+  expect(stderr).toMatch(/is a file, not a directory.*\n.*raft log verify /);
+});

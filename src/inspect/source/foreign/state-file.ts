@@ -90,7 +90,7 @@ async function checkOtherBoltFile(path: string, name: string, buckets: readonly 
       suggestions: ['Pass the data directory of a server, or a backup.'],
     });
   }
-  const problems = ['its buckets are damaged, so the program that wrote it is unknown'];
+  const problems = ['it is truncated or its buckets are damaged, so the program that wrote it is unknown'];
   const advice = ['If it is a backup, use another one.'];
   return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
 }

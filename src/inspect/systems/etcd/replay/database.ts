@@ -92,7 +92,9 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
     problems.push('its last bytes are missing, including part of its SHA-256: "snapshot missing hash"');
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
   if (hashMatches === false)
-    problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');
+    problems.push(
+      'its SHA-256 is wrong, so bytes have changed since it was saved. etcdutl fails with "expected sha256"',
+    );
   const checkedAspects = isBeingWritten ? 'only partly, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
