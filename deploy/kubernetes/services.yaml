@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: raft
 spec:
   clusterIP: None
-  # No node is ready before it has reached a majority of the others.
+  # No node is ready until it can reach a quorum.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: raft
@@ -16,7 +16,7 @@ spec:
       port: 7600
       targetPort: https
 ---
-# For clients: leads only to nodes that are ready.
+# For clients: routes only to nodes that are ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -29,7 +29,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # ScheduleAnyway lets a test cluster of one machine start. In production, use DoNotSchedule for the host name.
+      # ScheduleAnyway lets a single-host test cluster start. In production, use DoNotSchedule for the host name.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -67,7 +67,7 @@ spec:
               value: https://{hostname}.raft:7600
             - name: RAFT_NODE_TLS
               value: /etc/raft/node-{id}.pem
-            # The store accepts a quarter of the heap. Raise this, the memory and the volume together, also for the backup.
+            # The store may use a quarter of the heap. Raise heap, memory and volume together, here and in backup.yaml.
             - name: NODE_OPTIONS
               value: --max-old-space-size=1024
             # For `kubectl exec raft-0 -- raft status` and other commands.

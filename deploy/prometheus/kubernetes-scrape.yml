@@ -1,4 +1,4 @@
-# Scrapes each pod of deploy/kubernetes, also one that is not ready. Add this job to prometheus.yml, and mount
+# Scrapes every pod in deploy/kubernetes, ready or not. Add this job to prometheus.yml, and mount
 # tls/prometheus.pem and tls/ca.crt in /etc/prometheus/raft.
 scrape_configs:
   - job_name: raft

@@ -2,7 +2,7 @@
 groups:
   - name: raft
     rules:
-      # A cluster of which no node answers has no metrics of its own. It is a job that had some in the last day, or has
+      # A cluster that is entirely down has no metrics. Look for a job that had some in the last day, or that has
       # the label `service: raft`. Without any such job, the only cluster has never run.
       - alert: RaftNoLeader
         expr: >-
@@ -47,7 +47,7 @@ groups:
           summary: Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind the leader.
           action: raft top
 
-      # A rolling restart changes the leader once for each node at most.
+      # A rolling restart changes the leader at most once per node.
       - alert: RaftFrequentElections
         expr: >-
           round(max by (job) (increase(raft_leader_changes_total[10m])))
