@@ -1,6 +1,5 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
 import { isRevisionLog, locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
 import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
@@ -57,11 +56,11 @@ export abstract class LogCommand extends BaseCommand {
 
   /** Warns if the output reflects etcd's entries up to `lastIndex`, although a recovery might drop some of them. */
   protected async warnIfUncommitted(location: LogLocation, lastIndex: bigint): Promise<void> {
-    const source = createLogSource(location);
-    if (source.system !== 'etcd' || isRevisionLog(location) || this.jsonEnabled()) return;
-    const commitIndex = await source.readCommitIndex();
+    if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location) || this.jsonEnabled()) return;
+    const { readEtcdCommitIndex } = await import('../../inspect/report/key-comparison.ts');
+    const commitIndex = await readEtcdCommitIndex(location);
     if (lastIndex > commitIndex)
-      this.note(`This includes entries after index ${commitIndex}, which the log does not show as committed.`);
+      this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }
 
   /** Text for people is masked unless `--secrets` is given. Output for programs is masked only with `--mask`. */

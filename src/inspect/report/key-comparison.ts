@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
-import { minBigInt } from '../../lib/math.ts';
+import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { KeyState } from '../replay/key-state.ts';
@@ -58,6 +58,13 @@ export async function openSide(moment: Moment, path: string, findLog: FindLog): 
     log,
     database: usesDatabase ? await openDatabaseFile(file, isEtcdFile ? name : file) : undefined,
   };
+}
+
+/** Returns the last index known to be committed. The log's commit index often trails what the database has applied. */
+export async function readEtcdCommitIndex(log: LogLocation): Promise<bigint> {
+  const path = join(dirname(log.segments[0].path), ETCD_DATABASE_PATH);
+  const database = await openDatabaseFile(path, path).catch(() => undefined);
+  return maxBigInt(await createLogSource(log).readCommitIndex(), database?.index ?? 0n);
 }
 
 /** Two members of one cluster are opened at the newest moment that both have. Errors: `usage`. */

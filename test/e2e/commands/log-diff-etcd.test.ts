@@ -124,3 +124,11 @@ it('state and blame say if they show a write that a recovery would drop', async 
   expect(results.map(({ code }) => code)).toEqual([0, 0, 0, 0]);
   expect(results.map(({ stderr }) => stderr.includes('entries after index 4'))).toEqual([true, true, false, false]);
 });
+
+it('state counts an entry as committed if the database has applied it', async () => {
+  const { cwd, log } = createMembers('m');
+  writeFileSync(join(cwd, 'm', WAL), buildLog(61, 60));
+  const { stdout, stderr } = await log('state', 'm');
+  expect(stdout).toContain('as of index 61');
+  expect(stderr).not.toContain('committed');
+});
