@@ -30,7 +30,7 @@ const UNLISTED_MEMBER_WARNING =
 
 const RESCUE_INTRO = 'If most members are lost, stop them all and';
 
-const LEARNER_NOTE = '# This member is a learner, so --force-new-cluster would panic. Restore its data instead.';
+const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
@@ -164,8 +164,12 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   const { database, starts } = files;
   if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
   const quorumStep = `If most members are lost, it has no quorum after the rebuild. Stop it again, and run \`raft log diff --alone ${context.dataDirectory}\`.`;
+  const needsQuorum = context.members.length !== 1 && (log.last?.index ?? 0n) > log.committedThrough;
+  const loss = needsQuorum
+    ? `Entries after ${log.committedThrough} are applied only once it has a quorum`
+    : 'No writes are lost';
   return [
-    'Its log is intact from entry 1, so let etcd rebuild its database from it. No writes are lost:',
+    `Its log is intact from entry 1, so let etcd rebuild its database from it. ${loss}:`,
     ...indent(rebuild),
     ...(context.members.length === 1 ? [] : [quorumStep]),
   ];

@@ -30,6 +30,8 @@ export interface AdviceContext {
   readonly newDirectory: string;
   /** The quoted path to salvage: `dataDirectory`, unless the log and the database are a copy outside one. */
   readonly salvageSource: string;
+  /** The quoted path of the database, if it is such a copy. The one in `dataDirectory` may have other data. */
+  readonly databaseCopy?: string | undefined;
 }
 
 /** `files.directory` is `member/wal` or, without a log, `member/snap`. */
@@ -53,6 +55,7 @@ export async function collectAdviceContext(
       ? requireVariable('DATA_DIR', 'the data directory')
       : quoteShellArg(path.replace(MEMBER_SUBDIRECTORY_PATTERN, '') || '.');
   const takenNames = path === undefined ? [] : await files.list('../..');
+  const isCopy = path === undefined && database !== undefined;
   return {
     installation: await findInstallationOfFiles(files),
     database,
@@ -62,7 +65,8 @@ export async function collectAdviceContext(
     dataDirectory,
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
-    salvageSource: path === undefined && database !== undefined ? quoteShellArg(files.directory) : dataDirectory,
+    salvageSource: isCopy ? quoteShellArg(files.directory) : dataDirectory,
+    databaseCopy: isCopy ? quoteShellArg(`${files.absoluteDirectory.replace(/\/[^/]*$/, '')}/snap/db`) : undefined,
   };
 }
 

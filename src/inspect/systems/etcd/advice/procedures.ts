@@ -40,13 +40,15 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const { name, peerUrls } = quoteMember(self);
   const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'the ID of this member in etcdctl member list');
   const restoresBackup = database?.isReadable !== true;
+  const databasePath = context.databaseCopy ?? `${dataDirectory}/member/snap/db`;
   const source = restoresBackup
     ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
-    : `${dataDirectory}/member/snap/db --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+    : `${databasePath} --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
   // The restore replaces `member/snap/db`. A member that restored the new file would bump the revision a second time.
-  const otherMembersNote = restoresBackup
-    ? OTHER_MEMBERS_NOTE
-    : `# The original database is now ${oldDirectory.split('/').at(-1)}/snap/db. Do the same on each member, from that file, with its own name and URL.`;
+  const otherMembersNote =
+    restoresBackup || context.databaseCopy !== undefined
+      ? OTHER_MEMBERS_NOTE
+      : `# The original database is now ${oldDirectory.split('/').at(-1)}/snap/db. Do the same on each member, from that file, with its own name and URL.`;
   // An earlier paste may have removed the member, and then failed to add it.
   const remove = `{ ! ${etcdctl} member list | grep -q ${id} || ${etcdctl} member remove ${id}; }`;
   return {
