@@ -24,7 +24,7 @@ function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: bo
   if (rescue !== undefined) {
     const standing = `, but ${rescue.isKnownNewest ? 'has' : 'may have'} the newest data`;
     const steps = [`${rescue.log} is damaged${isAlone ? '' : standing}.`, ...rescue.steps];
-    if (best === undefined || best.isRestore) return steps;
+    if (best === undefined || best.log === rescue.log) return steps;
     return [...steps, `To accept losing any newer writes, run \`raft log diff --alone ${quoteShellArg(best.log)}\`.`];
   }
   if (best === undefined) return [];

@@ -40,7 +40,8 @@ known to be committed. For raft's own logs, the commit index is in the data dire
 Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they have different committed entries, or
 different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
 nothing to compare, as with two older segments that do not overlap. With --alone, it is 65 if the member's files are too
-damaged to use as they are, even if the output shows how to rescue them. Safe to run on live nodes.
+damaged to use as they are, even if the output shows how to rescue them. It is 78 for data from different clusters.
+Safe to run on live nodes.
 
 With --keys, lists the keys that differ between two members or two points in time. Either side can also be a backup of
 etcd, Consul, Nomad or Vault. To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise,

@@ -15,7 +15,7 @@ import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
-import type { RescueDiagnosis } from '../systems/log-format.ts';
+import { findFact, type RescueDiagnosis } from '../systems/log-format.ts';
 import type { DiffSummary, ServerLog } from './diff.ts';
 import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
@@ -113,7 +113,9 @@ export async function chooseRecoverySource(
     .toSorted((a, b) => Number(a.isLogDamaged) - Number(b.isLogDamaged))
     .map(({ data }) => data)
     .concat(orphans)
-    .filter((server) => server.commitIndex > keptIndex || isProgressUnknown(server));
+    .filter(
+      (server) => server.commitIndex > keptIndex || (isProgressUnknown(server) && !hasIntactMajority(candidates)),
+    );
   const choice = {
     damagedServers: [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)],
     rescue: suggestRescue(ahead, servers),
@@ -153,6 +155,15 @@ function isProgressUnknown({ recorded, logExtent }: ServerData): boolean {
   return logExtent !== 'complete' && recorded !== undefined && recorded.appliedIndex === undefined;
 }
 
+/** Whether intact voters of etcd form a majority. Their logs then contain every acknowledged write. */
+function hasIntactMajority(candidates: readonly Candidate[]): boolean {
+  const voters = candidates.filter(({ isUsable, log }) => isUsable && !log.outcome?.isLearner);
+  const voterIds = new Set(voters.map(({ log }) => findFact(log.outcome?.summary?.facts ?? [], 'member')));
+  const memberIds = [...new Set(candidates.flatMap(({ data }) => data.recorded?.memberIds ?? []))];
+  // A single member may be a copy from before the others joined.
+  return memberIds.filter((id) => voterIds.has(id)).length > Math.max(1, memberIds.length / 2);
+}
+
 function suggestRescue(ahead: readonly ServerData[], all: readonly ServerData[]) {
   // A server of unknown progress comes first: its salvage reads all servers, while a rebuild would ignore it.
   const server = ahead
@@ -169,7 +180,7 @@ function warnAgainstStart({ name }: ServerData): string {
 
 /**
  * Without entries, only the member list ties a database to the history of the other servers. Returns a warning for
- * each such database whose list differs, and throws `configuration` if it shares no member with another server.
+ * each such database whose list differs, and throws `configuration` if it shares no member with any other server.
  */
 function compareMemberLists(servers: readonly ServerData[]): readonly string[] {
   const lists = servers.flatMap((each) => (each.recorded?.memberIds.length ? { ...each, ...each.recorded } : []));
@@ -177,8 +188,9 @@ function compareMemberLists(servers: readonly ServerData[]): readonly string[] {
     .filter(({ logExtent }) => logExtent === 'none')
     .flatMap(({ name, memberIds }) => {
       const differing = lists.filter((other) => other.memberIds.join() !== memberIds.join());
-      const stranger = differing.find((other) => !other.memberIds.some((id) => memberIds.includes(id)));
-      if (stranger !== undefined)
+      const strangers = differing.filter((other) => !other.memberIds.some((id) => memberIds.includes(id)));
+      const [stranger] = strangers;
+      if (stranger !== undefined && strangers.length === lists.length - 1)
         throw new RaftError(
           'configuration',
           `The databases of ${name} and ${stranger.name} have no member in common.`,

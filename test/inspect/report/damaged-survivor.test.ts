@@ -87,17 +87,30 @@ it.each(LOG_DAMAGE.flatMap(([log, a]) => DATABASE_DAMAGE.map(([part, b]) => [log
 it('rebuilds from an intact log only if that shows every applied entry as committed', async () => {
   const dropLastCommit = edit(WAL, (bytes) => bytes.fill(0, END_OF_ENTRY_22));
   const complete = await choose(createNewer(damageLastRecord));
-  const trailing = await choose(createNewer(damageLastRecord, dropLastCommit));
+  const member = createNewer(damageLastRecord, dropLastCommit);
+  const trailing = await choose(member);
 
   expect(complete.rescue?.steps.join()).toContain('rebuild its database');
   expect(trailing.rescue?.steps.join()).toContain('raft log salvage');
+  expect((await examine(member)).outcome?.advice.join()).toContain('applied only once it has a quorum');
 });
 
 it('finds the database in a copy of `member` that has no log', async () => {
   const copy = join(temporaryDirectory(), 'copy');
   renameSync(join(createNewer(removeLog), 'member'), copy);
 
-  expect((await choose(BEHIND, copy)).best).toMatchObject({ log: copy, isRestore: true });
+  const { best } = await choose(BEHIND, copy);
+  expect(best).toMatchObject({ log: copy, command: expect.stringContaining(`snapshot restore ${copy}/snap/db `) });
+});
+
+it('needs no salvage of an unreadable member if a majority is intact, but does not count a copy twice', async () => {
+  const unreadable = createNewer(
+    removeLog,
+    edit(DATABASE, (bytes) => bytes.fill(0)),
+  );
+
+  expect(await choose(unreadable, createNewer(), BEHIND)).toMatchObject({ newerServers: [], rescue: undefined });
+  expect((await choose(unreadable, createNewer(), createNewer())).newerServers).toEqual([unreadable]);
 });
 
 it('refuses to rank a database of another cluster', async () => {
