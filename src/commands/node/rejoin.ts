@@ -55,7 +55,7 @@ such a node's directory is empty, use raft config remove and raft node run --joi
     server: {
       ...serverFlags.server,
       description:
-        'With --data-dir: addresses of other members. Default: the initial members if the directory records them, otherwise $RAFT_SERVER.',
+        'With --data-dir: addresses of other members. Default: $RAFT_SERVER. Initial members recorded in the directory override that variable.',
     },
     tls: { ...serverFlags.tls, description: "With --data-dir: TLS client certificate. Default: the node's own." },
   };
