@@ -11,6 +11,10 @@ it('a cluster that began again from one node, and the old majority behind a brok
   const [other] = majority;
   if (lost === undefined || other === undefined) throw new Error('There are three');
   await put(lost.url, 'before');
+  // The other two nodes can commit the write before this one has stored it.
+  await eventually('its log has the write', async () =>
+    (await raft(['log', 'blame', 'before', lost.dataDir])).code === 0 ? true : undefined,
+  );
   await cluster.kill(lost);
   expect((await raft(['recover', 'apply', lost.dataDir])).code).toBe(0);
 
