@@ -49,7 +49,8 @@ async function startProxy(target: string, paths: string[], intercept?: Intercept
 }
 
 function connect(servers: string | string[]) {
-  const client = createClient({ servers, timeoutMs: 60_000, serverTimeoutMs: 60_000 });
+  // With equal timeouts, a call that is paused as it starts has less time left, and so looks for the leader alone.
+  const client = createClient({ servers, timeoutMs: 60_000, serverTimeoutMs: 30_000 });
   onTestFinished(() => client.close());
   return client;
 }
