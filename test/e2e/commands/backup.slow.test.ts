@@ -43,6 +43,8 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
 
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
+  // Otherwise the entry that raises the level can follow the snapshot, and prove the cluster.
+  await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   await cluster.put({ a: '1' });
   await cluster.do(`backup ${dir} --once`);
@@ -72,6 +74,7 @@ it('a backup continues only with nodes that it has seen, and replaces a damaged 
 
 it('a backup whose next entry is gone takes a snapshot, and shows the gap', async () => {
   await using cluster = await TestCluster.up(1);
+  await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   await cluster.do('kv put a 1', `backup ${dir} --once`);
   const { url } = await cluster.node('node1');
