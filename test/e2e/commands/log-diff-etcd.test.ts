@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { ALONE_WARNING } from '../../../src/cli/log/diff-lines.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -63,8 +64,8 @@ it('shows how to recover from a member without a log, and warns against starting
   const [alone, compared] = await Promise.all([log('diff', '--alone', 'no-log'), log('diff', 'no-log', 'intact')]);
   expect(alone).toMatchObject({ code: 65, stderr: expect.stringContaining('restore no-log/member/snap/db') });
   expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('continue with intact') });
-  expect(alone.stderr).toContain('Other members may have newer data.');
-  expect(compared.stderr).not.toMatch(/raft log diff|Replace this one/);
+  expect(alone.stderr).toContain(ALONE_WARNING);
+  expect(alone.stderr.replace(ALONE_WARNING, '') + compared.stderr).not.toMatch(/raft log diff|Replace this one/);
   for (const { stderr } of [alone, compared]) expect(stderr).toContain('Do not start etcd on no-log');
 });
 
