@@ -219,6 +219,7 @@ export interface TransferAttempt {
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
   | Exclude<CoreEvent, { readonly type: 'configuration' | 'role' }>
+  // This released type omits the core's `transferTarget`, which `ServiceStats.transfers` reports instead.
   | {
       readonly type: 'role';
       readonly role: Role;

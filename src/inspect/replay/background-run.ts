@@ -10,7 +10,7 @@ export function isPermanentLogError({ code }: RaftError): boolean {
   return PERMANENT_ERROR_CODES.has(code);
 }
 
-/** One set for the whole process, because all runs share its event loop. */
+/** The work that background runs wait for. It is global, because all runs share one event loop. */
 const foregroundWork = new Set<Promise<unknown>>();
 
 /**

@@ -28,7 +28,7 @@ const RULES: readonly EtcdRule[] = [
   availabilityRules.findMissingMembers,
   availabilityRules.findPartitionedMembers,
   availabilityRules.findDisconnectedFollowers,
-  // Before the advice for a full database, whose compaction would erase the history that shows what differs.
+  // Divergence comes first: compacting a full database would erase the history that shows what differs.
   databaseRules.findDivergedRevisions,
   databaseRules.findFullDatabases,
   databaseRules.findDivergedData,

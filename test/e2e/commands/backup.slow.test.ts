@@ -43,7 +43,7 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
 
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
-  // Otherwise the entry that raises the level can follow the snapshot, and prove the cluster.
+  // Raise the level first. If that entry followed the snapshot, it would prove the cluster's identity.
   await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   await cluster.put({ a: '1' });

@@ -30,7 +30,7 @@ export interface AdviceContext {
   readonly newDirectory: string;
   /** The quoted path to salvage: `dataDirectory`, unless the log and the database are a copy outside one. */
   readonly salvageSource: string;
-  /** The quoted path of the database, if it is such a copy. The one in `dataDirectory` may have other data. */
+  /** The quoted path of the examined database, if it lies outside a data directory. A restore must read this file. */
   readonly databaseCopy?: string | undefined;
 }
 
