@@ -28,6 +28,8 @@ function replaceInDatabase(before: string, after: string): Damage {
 
 const removeLog: Damage = (member) => rmSync(join(member, 'member/wal'), { recursive: true });
 
+const zeroDatabase = edit(DATABASE, (bytes) => bytes.fill(0));
+
 const LOG_DAMAGE: readonly (readonly [string, Damage])[] = [
   ['missing', removeLog],
   ['all zeros', edit(WAL, (bytes) => bytes.fill(0))],
@@ -52,6 +54,10 @@ function createNewer(...damages: Damage[]): string {
 
 async function examine(name: string): Promise<ExaminedLog> {
   return await examineLog({ name, location: await locateAnyLog(name), writerStatus: 'none' });
+}
+
+function toLearner(log: ExaminedLog): ExaminedLog {
+  return { ...log, name: 'learner', outcome: { ok: true, advice: [], ...log.outcome, isLearner: true } };
 }
 
 async function chooseAmong(logs: readonly ExaminedLog[], withoutLog: readonly string[] = []) {
@@ -104,10 +110,7 @@ it('finds the database in a copy of `member` that has no log', async () => {
 });
 
 it('needs no salvage of an unreadable member if a majority is intact, but does not count a copy twice', async () => {
-  const unreadable = createNewer(
-    removeLog,
-    edit(DATABASE, (bytes) => bytes.fill(0)),
-  );
+  const unreadable = createNewer(removeLog, zeroDatabase);
 
   expect(await choose(unreadable, createNewer(), BEHIND)).toMatchObject({ newerServers: [], rescue: undefined });
   expect((await choose(unreadable, createNewer(), createNewer())).newerServers).toEqual([unreadable]);
@@ -126,8 +129,29 @@ it('warns if a database without a log lists other members', async () => {
 
 it('prefers a voter to a learner only if it has as many commits', async () => {
   const [voter, behind] = [await examine(createNewer()), await examine(BEHIND)];
-  const learner = { ...voter, name: 'learner', outcome: { ok: true, advice: [], ...voter.outcome, isLearner: true } };
+  const learner = toLearner(voter);
 
   expect((await chooseAmong([learner, voter])).best?.log).toBe(voter.name);
   expect((await chooseAmong([behind, learner])).best?.log).toBe('learner');
+});
+
+it('does not count a learner toward an intact majority', async () => {
+  const unreadable = createNewer(removeLog, zeroDatabase);
+  const logs = [await examine(createNewer()), toLearner(await examine(BEHIND))];
+
+  expect((await chooseAmong(logs, [unreadable])).newerServers).toEqual([unreadable]);
+});
+
+it('salvages all members instead of rebuilding one, if an unreadable member may be newer', async () => {
+  const [rebuildable, unreadable] = [createNewer(damageLastRecord), createNewer(removeLog, zeroDatabase)];
+  const { rescue } = await choose(rebuildable, unreadable);
+
+  expect(rescue?.steps.join()).toContain(`raft log salvage ${unreadable} ${rebuildable} `);
+});
+
+it("only warns if a third member holds another cluster's database", async () => {
+  const newer = createNewer(removeLog);
+  const mixedUp = createNewer(edit(DATABASE, () => readFileSync(join(fixturePath('etcd/kubernetes'), DATABASE))));
+
+  expect((await choose(newer, BEHIND, mixedUp)).warnings?.join()).toContain(`${mixedUp} list different members`);
 });
