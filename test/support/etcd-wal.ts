@@ -3,16 +3,19 @@ import { crc32c } from '../../src/logfmt/crc.ts';
 
 const TYPES = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
+/** A member in the database of the fixture `kubernetes`. */
+export const KUBERNETES_MEMBER_ID = 0xbc1f94b7f713fbd3n;
+
 /** Writes files of etcd's log: wal/encoder.go and wal.go. */
 export class WalWriter {
   #crc = 0;
   #records: Uint8Array[] = [];
 
   /** Begins a file. The next one continues its checksums. */
-  begin(): this {
+  begin(memberId = 0x1234n): this {
     this.#records = [];
     this.#write('crc');
-    return this.#write('metadata', message(0x1234n, 0x5678n));
+    return this.#write('metadata', message(memberId, 0x5678n));
   }
 
   /** An entry with a put, whose value has this many bytes. */
@@ -24,6 +27,10 @@ export class WalWriter {
 
   entry(index: number, term: number, command: Uint8Array): this {
     return this.#write('entry', concatBytes([message(0n, BigInt(term), BigInt(index)), field(4, command)]));
+  }
+
+  addMember(index: number, term: number, id: bigint): this {
+    return this.#write('entry', concatBytes([message(1n, BigInt(term), BigInt(index)), field(4, message(1n, 0n, id))]));
   }
 
   state(term: number, commit: number): this {

@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { segmentName } from '../../inspect/temp-dir.ts';
@@ -54,4 +54,15 @@ it('shows how to write peers.json for a server of Nomad', async () => {
   unpackFixture('hashicorp-servers.tar.br', directory);
   const result = await diff('--alone', join(directory, 'nomad-diverged/n1'));
   expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('n1/server/raft/peers.json') });
+});
+
+it("offers no recovery from another cluster's database, and warns before showing its keys", async () => {
+  const member = temporaryDirectory();
+  cpSync(fixturePath('etcd/lagging/m3'), member, { recursive: true });
+  expect((await raft(['log', 'state', member])).stderr).toBe('');
+  copyFileSync(fixturePath('etcd/kubernetes/member/snap/db'), join(member, 'member/snap/db'));
+  const [alone, state] = await Promise.all([diff('--alone', member), raft(['log', 'state', member])]);
+  expect(alone).toMatchObject({ code: 65, stdout: expect.stringContaining('no member in common with its log') });
+  expect(alone.stdout).not.toContain('etcdutl');
+  expect(state).toMatchObject({ code: 0, stderr: expect.stringContaining('are from different clusters') });
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ALONE_WARNING } from '../../../src/cli/log/diff-lines.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
-import { WalWriter } from '../../support/etcd-wal.ts';
+import { KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
 
@@ -18,7 +18,7 @@ function createMembers(...names: string[]) {
 }
 
 function buildLog(lastIndex: number, commitIndex: number, missingIndex = 0): Uint8Array {
-  const writer = new WalWriter().begin().snapshot(0, 0);
+  const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
   for (let index = 1; index <= lastIndex; index++) if (index !== missingIndex) writer.put(index, 1);
   return writer.state(1, commitIndex).file();
 }

@@ -3,7 +3,7 @@
 
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { diffLogs } from '../../../src/inspect/report/diff.ts';
 import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../../src/inspect/report/recovery-source.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
@@ -149,9 +149,30 @@ it('salvages all members instead of rebuilding one, if an unreadable member may 
   expect(rescue?.steps.join()).toContain(`raft log salvage ${unreadable} ${rebuildable} `);
 });
 
-it("only warns if a third member holds another cluster's database", async () => {
-  const newer = createNewer(removeLog);
-  const mixedUp = createNewer(edit(DATABASE, () => readFileSync(join(fixturePath('etcd/kubernetes'), DATABASE))));
+describe("a member with another cluster's database", () => {
+  const swapDatabase = edit(DATABASE, () => readFileSync(join(fixturePath('etcd/kubernetes'), DATABASE)));
+  /** Lowers the database's last entry from 61 to 20, with which etcd would start. */
+  const lowerIndex = replaceInDatabase('consistent_index\0\0\0\0\0\0\0\x3d', 'consistent_index\0\0\0\0\0\0\0\x14');
 
-  expect((await choose(newer, BEHIND, mixedUp)).warnings?.join()).toContain(`${mixedUp} list different members`);
+  it.each([
+    ['ahead of', [swapDatabase]],
+    ['behind', [swapDatabase, lowerIndex]],
+  ])('is neither restored nor continued with if that is %s its log', async (_, damages) => {
+    const mixedUp = createNewer(...damages);
+
+    for (const { best, rescue } of [await choose(BEHIND, mixedUp), await choose(mixedUp)]) {
+      expect(best?.log).not.toBe(mixedUp);
+      expect(rescue?.steps.join()).toContain(`mv ${mixedUp}/member/snap/db `);
+    }
+  });
+
+  it('does not keep an intact member with the same entries from being chosen', async () => {
+    const [mixedUp, intact] = [createNewer(swapDatabase), createNewer()];
+
+    expect(await choose(mixedUp, intact)).toMatchObject({
+      best: { log: intact },
+      rescue: undefined,
+      damagedServers: [mixedUp],
+    });
+  });
 });

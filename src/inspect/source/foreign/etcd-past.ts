@@ -8,14 +8,14 @@ import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
 import { openEtcdDatabase } from '../../systems/etcd/history/records.ts';
 import { ETCD_REVISIONS_FORMAT } from '../../systems/etcd/history/revision-log.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
-import { ETCD_DATABASE_PATH } from '../../systems/etcd/member-files.ts';
+import { ETCD_DATABASE_PATH, hasMismatchedDatabase } from '../../systems/etcd/member-files.ts';
 import { type PastMoment, readSavedKeys, readWhileUnchanged } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import type { LogLocation } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { readForeignBatches } from './read.ts';
-import { runFileParser } from './server-files.ts';
+import { createServerFiles, runFileParser } from './server-files.ts';
 
 /** A database or a backup. */
 export interface PastFile extends DatabaseSurvey {
@@ -68,6 +68,12 @@ export async function readDatabaseIndex(location: LogLocation): Promise<bigint> 
   if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return 0n;
   const path = join(dirname(location.segments[0].path), ETCD_DATABASE_PATH);
   return (await runFileParser(path, () => openEtcdDatabase(() => {})))?.index ?? 0n;
+}
+
+/** Whether this is a log of etcd that lies beside another cluster's database. */
+export async function isBesideOtherDatabase(location: LogLocation): Promise<boolean> {
+  if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return false;
+  return await hasMismatchedDatabase(createServerFiles(dirname(location.segments[0].path)));
 }
 
 /** Whether the log has every entry that the database beside it has applied or, with `upTo`, those up to that index. */

@@ -18,7 +18,13 @@ import {
 } from './advice/context.ts';
 import { buildProcedures, formatSalvage } from './advice/procedures.ts';
 import { formatTlsFlags } from './installation.ts';
-import { ETCD_DATABASE_PATH, type MemberFiles, readMemberDatabase, readMemberFiles } from './member-files.ts';
+import {
+  ETCD_DATABASE_PATH,
+  isDatabaseMismatched,
+  type MemberFiles,
+  readMemberDatabase,
+  readMemberFiles,
+} from './member-files.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
@@ -43,6 +49,8 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
+  if (memberFiles !== undefined && isDatabaseMismatched(memberFiles))
+    return { stateReports, ...(await diagnoseMismatchedDatabase(files)) };
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   const context = await collectAdviceContext(log, files, database);
@@ -78,6 +86,26 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(context),
     suggestRescue: failure?.remedy === 'add again' ? undefined : memberFiles && suggestRescue,
     asOnlyMember: failure?.isIntact && log.ok ? asOnlyMember : undefined,
+  };
+}
+
+/** Offers no recovery: the files do not show which of the two belongs here, and a restore of the wrong one loses all keys. */
+async function diagnoseMismatchedDatabase(files: ServerFiles): Promise<Omit<StartupDiagnosis, 'stateReports'>> {
+  const directory = quoteShellArg(files.absoluteDirectory.replace(/\/[^/]*$/, ''));
+  const takenNames = await files.list('..');
+  const formatMove = (path: string, name: string) =>
+    `  mv ${directory}/${path} ${directory}/${findUnusedName(name, takenNames)}`;
+  const advice = [
+    'Its database has no member in common with its log: one of them is from another cluster, or from before a restore.',
+    `List the database's keys with \`raft log state ${directory}/snap/db\`. Then stop etcd, move the wrong one aside, and run raft again:`,
+    `${formatMove('snap/db', 'db.other')}   # if the keys are wrong`,
+    `${formatMove('wal', 'wal.other')}   # if they are right`,
+  ];
+  return {
+    failure: 'Do not start etcd: it could serve the wrong keys.',
+    advice,
+    recorded: { appliedIndex: undefined, memberIds: [] },
+    suggestRescue: () => advice,
   };
 }
 

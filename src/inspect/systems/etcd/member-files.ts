@@ -3,6 +3,7 @@
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
+import { openEtcdDatabase } from './history/records.ts';
 import { type Alarm, checkEtcdDatabase, createAlarm, type EtcdDatabaseReport } from './replay/database.ts';
 import { ALARM_ACTIVATE } from './replay/replay.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
@@ -15,6 +16,9 @@ export const ETCD_DATABASE_PATH = `${SNAP_DIRECTORY}/db`;
 
 /** Matches `SEQ-INDEX.wal`, both in hex. */
 const WAL_NAME_PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
+
+/** Enough for the first two records of a WAL file: its checksum and its metadata. */
+const WAL_HEAD_BYTES = 512;
 
 /** The maximum number of times that the WAL is read again because etcd is writing to it. */
 const REREADS_MAX = 5;
@@ -60,7 +64,7 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
   // Read the database before the WAL. etcd writes each entry to the WAL first, so in this order a running member's
   // database never appears to be ahead of its WAL.
   const database = await readMemberDatabase(files);
-  const walNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
+  const walNames = await listWalNames(files);
   const wal = await readWalUntilStable(files, walNames);
   const version = /^\d+\.\d+/.exec(database?.clusterVersion || wal.clusterVersion)?.[0];
   const source = SNAPSHOT_SOURCES.get(version ?? '');
@@ -91,13 +95,46 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
   return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms, canRebuild };
 }
 
+/**
+ * Whether the database has never had any member that the log names. One of the two is then from another cluster, or
+ * from before a restore. Clusters that were bootstrapped with the same URLs and token have the same IDs, and pass.
+ */
+export function isDatabaseMismatched({ database, wal }: Pick<MemberFiles, 'database' | 'wal'>): boolean {
+  if (database?.isReadable !== true || database.members.length === 0 || wal.memberId === undefined) return false;
+  // A restore with etcd 3.4 leaves the old members in the database until the new cluster has served.
+  const lastIndex = wal.entryRuns.at(-1)?.lastIndex ?? 0;
+  if (isRestored(wal) && wal.clusterVersion === '' && database.consistentIndex <= lastIndex) return false;
+  const databaseIds = [...database.members.map(({ id }) => id), ...database.removedMemberIds];
+  return !databaseIds.some((id) => id === wal.memberId || wal.changedMemberIds.has(id));
+}
+
+/** Like `isDatabaseMismatched`, but reads only a few pages if the database lists the member that wrote the log. */
+export async function hasMismatchedDatabase(files: ServerFiles): Promise<boolean> {
+  const [name] = await listWalNames(files);
+  const database = await files.read(ETCD_DATABASE_PATH, () => openEtcdDatabase(() => {}));
+  if (name === undefined || database === undefined) return false;
+  const head = new StartupWalReader();
+  await files.read(name, (bytes) => head.read({ name, fileBytes: Math.min(bytes, WAL_HEAD_BYTES), isLast: false }));
+  if (head.memberId === undefined || database.members.some(({ id }) => id === head.memberId)) return false;
+  return isDatabaseMismatched(await readMemberFiles(files));
+}
+
+async function listWalNames(files: ServerFiles): Promise<readonly string[]> {
+  return (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
+}
+
+/** A restored log also begins with entry 1, but records a snapshot in term 1, in which no leader exists. */
+function isRestored(wal: StartupWalReader): boolean {
+  return wal.snapshots.some(({ term }) => term === 1);
+}
+
 /** Returns whether the WAL begins with an empty state, and etcd can apply each entry since. */
 function hasWholeHistory(wal: StartupWalReader, appliedIndex: number): boolean {
-  // A restore also begins with entry 1, but records a snapshot in term 1, in which no leader exists.
-  const isRestored = wal.snapshots.some(({ term }) => term === 1);
   const lastIndex = findLastEntryIndex(wal.entryRuns, 0, '') ?? 0;
   const isApplicable = wal.stopPoint?.error === undefined && wal.undecodableIndex + wal.unknownRequestIndex === 0;
-  return !isRestored && isApplicable && wal.commitIndex > 0 && lastIndex >= Math.max(wal.commitIndex, appliedIndex);
+  return (
+    !isRestored(wal) && isApplicable && wal.commitIndex > 0 && lastIndex >= Math.max(wal.commitIndex, appliedIndex)
+  );
 }
 
 /** Returns the alarms that are active once etcd has applied the rest of its log to its database. */

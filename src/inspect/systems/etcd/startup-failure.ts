@@ -36,7 +36,8 @@ function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: Chec
       `its log lacks entries after ${snapshotIndex}`,
       memberFiles.hasWalAfterSnapshot ? 'wal: slice bounds out of range' : 'wal: file not found',
     );
-  if (!wal.hasMetadata) return createWontStartFailure('its log has no valid beginning', 'cannot use none as id');
+  if (wal.memberId === undefined)
+    return createWontStartFailure('its log has no valid beginning', 'cannot use none as id');
   if (snapshotIndex > appliedIndex && !memberFiles.hasDatabaseFromLeader) {
     const error = 'failed to recover v3 backend from snapshot';
     if (database === undefined)

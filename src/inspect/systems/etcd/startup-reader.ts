@@ -5,7 +5,13 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
-import { CONF_CHANGE_REMOVE_MEMBER, ENTRY_CONF_CHANGE, ENTRY_NORMAL, hasKnownRequestType } from './describe-entry.ts';
+import {
+  CONF_CHANGE_REMOVE_MEMBER,
+  ENTRY_CONF_CHANGE,
+  ENTRY_NORMAL,
+  formatEtcdId,
+  hasKnownRequestType,
+} from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
 import { LENGTH_FIELD_BYTES } from './wal-record.ts';
 
@@ -48,6 +54,8 @@ export class StartupWalReader {
   readonly snapshots: { readonly index: number; readonly term: number }[] = [];
   /** etcdserverpb.AlarmRequest, by the index of its entry. */
   readonly alarmRequests = new Map<number, Uint8Array>();
+  /** The IDs of the members that the log's entries add, change or remove. */
+  readonly changedMemberIds = new Set<string>();
   commitIndex = 0;
   stopPoint: StopPoint | undefined;
   /** The index of the entry that removes this member from its cluster; 0 if there is none. */
@@ -61,8 +69,11 @@ export class StartupWalReader {
   #metadata = EMPTY_BYTES;
   #previousCrc = 0;
 
-  get hasMetadata(): boolean {
-    return this.#metadata.length > 0;
+  /** The ID of the member that wrote the log; undefined if the log has no valid beginning. */
+  get memberId(): string | undefined {
+    // etcdserverpb.Metadata: member ID = 1.
+    const metadata = this.#metadata.length > 0 ? ProtoMessage.decode(this.#metadata) : undefined;
+    return metadata && formatEtcdId(metadata.getUint64(1));
   }
 
   /** Reads one WAL file. Call it for each file in order. */
@@ -156,14 +167,15 @@ export class StartupWalReader {
     else this.alarmRequests.delete(index);
     if (command === undefined) this.undecodableIndex = index;
     else if (type !== ENTRY_CONF_CHANGE) this.clusterVersion = findClusterVersion(command) ?? this.clusterVersion;
-    else if (this.#isSelfRemoval(command)) this.selfRemovalIndex = index;
+    else this.#acceptMembershipChange(command, index);
     return undefined;
   }
 
-  #isSelfRemoval(change: ProtoMessage): boolean {
-    const selfId = ProtoMessage.decode(this.#metadata)?.getUint64(1);
+  #acceptMembershipChange(change: ProtoMessage, index: number): void {
     // raftpb.ConfChange: type = 2, member ID = 3.
-    return change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && change.getUint64(3) === selfId;
+    const id = formatEtcdId(change.getUint64(3));
+    this.changedMemberIds.add(id);
+    if (change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && id === this.memberId) this.selfRemovalIndex = index;
   }
 }
 

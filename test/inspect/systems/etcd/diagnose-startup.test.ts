@@ -3,10 +3,12 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
+import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
-import { field, message, WalWriter } from '../../../support/etcd-wal.ts';
+import { hasMismatchedDatabase } from '../../../../src/inspect/systems/etcd/member-files.ts';
+import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
@@ -78,7 +80,7 @@ describe('a member with intact files', () => {
 
   it('keeps what its database has applied beyond the commit index', async () => {
     await using dir = await TempDir.make();
-    const writer = new WalWriter().begin().snapshot(0, 0);
+    const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
     for (let index = 1; index <= 61; index++) writer.put(index, 1);
     await dir.write(WAL, writer.state(1, 60).file());
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
@@ -94,7 +96,7 @@ it('a page that is twice in the free list is damage', async () => {
 it('etcd starts with a page twice in the free list, and fails later', async () => {
   await using dir = await TempDir.make();
   const database = readFileSync(join(FIXTURES, 'freed-twice.db'));
-  const writer = new WalWriter().begin().snapshot(0, 0);
+  const writer = new WalWriter().begin(0x9b472c7096ce5b18n).snapshot(0, 0);
   for (let index = 1; index <= 200; index++) writer.put(index, 1);
   await dir.write(WAL, writer.state(1, 200).file());
   await dir.write('member/snap/db', database);
@@ -151,7 +153,8 @@ it.each([
   [70, true],
 ])('an intact database with entry 61, and a damaged log up to %i, is salvaged: %s', async (lastIndex, isSalvaged) => {
   await using dir = await TempDir.make();
-  await dir.write(WAL, new WalWriter().begin().snapshot(0, 0).put(1, 1).put(lastIndex, 1).state(1, lastIndex).file());
+  const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0).put(1, 1).put(lastIndex, 1);
+  await dir.write(WAL, writer.state(1, lastIndex).file());
   await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
   const advice = (await verify(dir.path)).advice.join('\n');
   expect([advice.includes('raft log salvage'), advice.includes('--skip-hash-check')]).toEqual([
@@ -193,5 +196,29 @@ describe('the advice fits an installation below a mounted root', () => {
     writeFileSync(join(root.path, file), '');
     const { advice } = await verify(join(root.path, dataDirectory));
     for (const text of texts) expect(advice.join('\n').replaceAll(root.path, 'ROOT')).toContain(text);
+  });
+});
+
+describe('a database that does not list the member of its log', () => {
+  const DATABASE_INDEX = 61;
+
+  async function isMismatched(writeLog: (writer: WalWriter) => WalWriter) {
+    await using dir = await TempDir.make();
+    await dir.write(WAL, writeLog(new WalWriter().begin()).file());
+    await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
+    return await hasMismatchedDatabase(createServerFiles(join(dir.path, 'member/wal')));
+  }
+
+  it('is from another cluster, unless the log names one of its members', async () => {
+    expect(await isMismatched((log) => log.put(1, 1))).toBe(true);
+    expect(await isMismatched((log) => log.addMember(1, 1, KUBERNETES_MEMBER_ID))).toBe(false);
+  });
+
+  it('may be what a restore with etcd 3.4 has left, unless it is ahead of the log or the cluster has served', async () => {
+    const restore = (log: WalWriter, index: number) => log.put(index, 1).snapshot(index, 1);
+
+    expect(await isMismatched((log) => restore(log, DATABASE_INDEX))).toBe(false);
+    expect(await isMismatched((log) => restore(log, DATABASE_INDEX - 1))).toBe(true);
+    expect(await isMismatched((log) => restore(log, DATABASE_INDEX).entry(62, 2, setVersion('3.4.0')))).toBe(true);
   });
 });

@@ -46,6 +46,7 @@ interface ClusterState {
   /** The index of the last log entry applied to the database; 0 if it is not recorded. */
   readonly consistentIndex: number;
   readonly members: readonly ForeignMember[];
+  readonly removedMemberIds: readonly string[];
   readonly alarms: readonly Alarm[];
   /** Such as `3.5.0`; empty if it is not recorded. */
   readonly clusterVersion: string;
@@ -80,8 +81,9 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
     contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
     isBeingWritten = yield* wasModifiedDuringRead(contents);
   }
-  const { boltMeta, freeListProblem, revisions, consistentIndex, members, alarms, clusterVersion } = contents;
-  const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
+  const { boltMeta, problems: pageProblems, freeListProblem, revisions, ...clusterState } = contents;
+  const { consistentIndex } = clusterState;
+  const problemsInPages = isBeingWritten ? [] : pageProblems.slice(0, PAGE_PROBLEMS_MAX);
   const problems = [...problemsInPages];
   if (freeListProblem !== undefined && !isBeingWritten) problems.push(freeListProblem);
   const expectedBytes = boltMeta === undefined ? 0 : boltMeta.pageCount * boltMeta.pageSize;
@@ -112,10 +114,7 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
     problems,
     isReadable: problemsInPages.length === 0,
     isKubernetes: revisions.hasKubernetesKeys,
-    consistentIndex,
-    members,
-    alarms,
-    clusterVersion,
+    ...clusterState,
   };
 }
 
@@ -140,6 +139,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   if (database === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
   const metaBucketValues = new Map<string, Uint8Array>();
   const members: ForeignMember[] = [];
+  const removedMemberIds: string[] = [];
   const alarms: Alarm[] = [];
   for (const name of database?.buckets.keys() ?? []) {
     if (name === 'key') continue;
@@ -153,6 +153,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
           isLearner: json.includes('"isLearner":true'),
         });
       }
+      if (name === 'members_removed') removedMemberIds.push(decodeUtf8(key));
       // An alarm is stored in the key (etcdserverpb.AlarmMember: member = 1, type = 2).
       const alarm = name === 'alarm' ? ProtoMessage.decode(key) : undefined;
       if (alarm !== undefined) alarms.push(createAlarm(alarm.getUint64(1), alarm.getUint64(2)));
@@ -169,7 +170,8 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   const clusterVersion = decodeUtf8(metaBucketValues.get('clusterVersion') ?? EMPTY_BYTES);
   const boltMeta = database?.meta;
   const freeListProblem = boltMeta && (yield* findFreeListProblem(boltMeta, visitedPages.add(boltMeta.rootPageId)));
-  return { boltMeta, problems, freeListProblem, revisions, consistentIndex, members, alarms, clusterVersion };
+  const clusterState = { consistentIndex, members, removedMemberIds, alarms, clusterVersion };
+  return { boltMeta, problems, freeListProblem, revisions, ...clusterState };
 }
 
 /** Whether etcd has committed a transaction since the read began. If so, it may have overwritten pages meanwhile. */
