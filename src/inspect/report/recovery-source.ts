@@ -139,7 +139,9 @@ export async function chooseRecoverySource(
   const newerServers = newer.map(({ name }) => name);
   for (const path of format?.library === 'hashicorp/raft' ? directoriesWithoutLog : [])
     if (await hasStateAfter(path, lastPosition)) newerServers.push(path);
-  return { ...choice, best: suggestRecovery(bestServer, candidates), newerServers };
+  const lacksDatabase = discardsUncommitted && bestServer.data.recorded === undefined;
+  const warnings = [...choice.warnings, ...(lacksDatabase ? [warnOfMissingDatabase(bestServer.data)] : [])];
+  return { ...choice, best: suggestRecovery(bestServer, candidates), newerServers, warnings };
 }
 
 /** False if the logs conflict or may have split, or for raft's own log files outside their data directories. */
@@ -178,6 +180,10 @@ function warnAgainstStart({ name }: ServerData): string {
   return `Do not start etcd on ${name} as it is: it would create a new log, and could lose its next writes.`;
 }
 
+function warnOfMissingDatabase({ name }: ServerData): string {
+  return `!! ${name} has no database. If it is a partial copy, use the complete data directory. From the log alone, etcd cannot rebuild data that came from a restored backup.`;
+}
+
 /**
  * Without entries, only the member list ties a database to the history of the other servers. Returns a warning for
  * each such database whose list differs, and throws `configuration` if it shares no member with any other server.
@@ -213,7 +219,7 @@ export function hasEtcdDatabase(directory: string): boolean {
 
 /** A member of etcd learns of a commit after the client does, so its last entries may have been acknowledged. */
 function describeLoss(keptIndex: bigint, all: readonly Candidate[]): Pick<RecoverySource, 'notes' | 'firstSteps'> {
-  const notes = [`Writes after entry ${keptIndex} are lost.`, 'The values in its database were not checked.'];
+  const notes = [`Writes after entry ${keptIndex} are lost.`, 'Stored values were not checked.'];
   const newest = all.find((one) => !all.some((other) => isNewerPosition(other.lastPosition, one.lastPosition)));
   if (newest?.lastPosition === undefined || newest.lastPosition.index <= keptIndex) return { notes };
   const firstSteps = [

@@ -176,3 +176,8 @@ describe("a member with another cluster's database", () => {
     });
   });
 });
+
+it('warns if the chosen member has no database, because its log lacks what a restore brought', async () => {
+  expect((await choose(fixturePath('etcd/restored'))).warnings?.join()).toContain('has no database');
+  expect((await choose(BEHIND)).warnings).toEqual([]);
+});
