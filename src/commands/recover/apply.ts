@@ -163,5 +163,9 @@ function suggestNextSteps(
     `Start it as before: ${startCommand}${machineArgument}`,
     `Then, on each remaining node's host: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
     `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
+    // `raft node run` would run the machine without the rest of the program, such as its `whileLeader` tasks.
+    ...(machineArgument === ''
+      ? []
+      : ['If your program calls startNode, start it yourself, and omit --machine from rejoin.']),
   ];
 }
