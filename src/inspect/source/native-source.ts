@@ -68,7 +68,9 @@ export class NativeSource implements LogSource {
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
     const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
-    return { ok, advice: isRepairable ? [repairCommand] : [] };
+    const healingNote = 'If the other nodes have a leader, restart this node: it copies their data. If not:';
+    const advice = location.kind === 'directory' && directory !== undefined ? [healingNote] : [];
+    return { ok, advice: isRepairable ? [...advice, repairCommand] : [] };
   }
 
   createIndexer(options?: IndexerOptions): LogIndexer {
