@@ -1,4 +1,5 @@
 import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
 
 const PROGRESS_INTERVAL_MS = 100;
@@ -20,6 +21,17 @@ const foregroundWork = new Set<Promise<unknown>>();
 export function prioritize<T>(work: Promise<T>): Promise<T> {
   foregroundWork.add(work);
   return work.finally(() => foregroundWork.delete(work));
+}
+
+/** The pause after each time slice of a throttled run. It leaves the run about a fifth of the time. */
+const THROTTLED_PAUSE_MS = 40;
+
+const throttlingWork = new Set<Promise<unknown>>();
+
+/** Like `prioritize`, but for work so long that background runs must still make progress, such as indexing. */
+export function throttleBackgroundRuns<T>(work: Promise<T>): Promise<T> {
+  throttlingWork.add(work);
+  return work.finally(() => throttlingWork.delete(work));
 }
 
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
@@ -62,6 +74,7 @@ export class BackgroundRun<Step> {
     const slice = new TimeSlice();
     let lastProgressAtMs = performance.now();
     while (!signal.aborted && handlers.needsMoreSteps()) {
+      if (slice.isExpired && throttlingWork.size > 0) await sleep(THROTTLED_PAUSE_MS, signal);
       if (slice.isExpired) await slice.yieldToEventLoop();
       if (foregroundWork.size > 0) await Promise.allSettled(foregroundWork).then(() => slice.yieldToEventLoop());
       const step = await this.#steps.next();

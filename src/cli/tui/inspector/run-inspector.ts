@@ -6,7 +6,7 @@ import { findRowByTime, type TimeMatch } from '../../../inspect/browse/find-time
 import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import { prioritize } from '../../../inspect/replay/background-run.ts';
+import { prioritize, throttleBackgroundRuns } from '../../../inspect/replay/background-run.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import { getIndexName } from '../../../inspect/source/foreign/etcd-past.ts';
 import { loadServerNames } from '../../../inspect/source/foreign/server-names.ts';
@@ -300,7 +300,7 @@ export async function keepIndexed(
   let didLastUpdateFail = false;
   while (!signal.aborted) {
     try {
-      const isChanged = await indexer.update({ signal, onProgress });
+      const isChanged = await throttleBackgroundRuns(indexer.update({ signal, onProgress }));
       if ((isChanged || didLastUpdateFail) && !signal.aborted) await onEvent({ type: 'indexed', progress: undefined });
       didLastUpdateFail = false;
     } catch (error) {
