@@ -1,7 +1,12 @@
 // The flags with which the `raft log` commands select entries.
 
 import * as Flags from '@oclif/core/flags';
-import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect/entry/selection.ts';
+import {
+  type MatchCount,
+  SELECTABLE_OPERATIONS,
+  type SelectionLabel,
+  type SelectionRequest,
+} from '../../inspect/entry/selection.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -11,7 +16,7 @@ import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 const UINT64_MAX = 2n ** 64n - 1n;
 
 /** A `session` entry is a command with a deduplication id. A `level` entry raises the cluster's feature level. */
-const ENTRY_KINDS = ['command', 'noop', 'session', 'configuration', 'level', 'unknown'] as const;
+const ENTRY_KINDS = ['command', 'noop', 'session', 'configuration', 'config', 'level', 'unknown'];
 
 /** A flag for a uint64. `what` names the value in the error message, as in "an index". */
 const uint64Flag = Flags.custom<bigint, { readonly what: string }>({
@@ -37,8 +42,10 @@ export const selectionFlags = {
   until: createTimeFlag('Only entries up to this time.', { isEnd: true }),
   term: uint64Flag({ description: 'Only entries from this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
-    description: 'Only entries of this kind. Can be repeated.',
-    options: ENTRY_KINDS,
+    description:
+      'Only entries of this kind, or with this operation. A command that is safe to retry has the kind session. Can be repeated.',
+    helpValue: 'KIND',
+    options: [...ENTRY_KINDS, ...SELECTABLE_OPERATIONS],
     multiple: true,
     // Otherwise the name of the log would be read as a kind.
     multipleNonGreedy: true,
@@ -75,7 +82,15 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
 export function describeNoMatch(flags: SelectionRequest, { readCount, selectedCount }: MatchCount): string | undefined {
   const label = describeSelection(flags);
   if (selectedCount > 0 || label === undefined) return undefined;
-  return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;
+  return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.${explainKinds(flags)}`;
+}
+
+/** The table's labels are not the values of `kind`, which scripts rely on. */
+function explainKinds({ kind = [], where = '' }: SelectionRequest): string {
+  const comparedKind = /\bkind *== *["'](\w+)/.exec(where)?.[1] ?? '';
+  if (SELECTABLE_OPERATIONS.includes(comparedKind)) return ` Try op == "${comparedKind}".`;
+  const omitsSessions = [...kind, comparedKind].includes('command') && !kind.includes('session');
+  return omitsSessions ? ' Commands from the CLI and the library have the kind session.' : '';
 }
 
 function parseUint64(text: string, valueLabel: string): bigint {

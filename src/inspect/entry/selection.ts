@@ -22,6 +22,7 @@ export interface SelectionRequest {
   readonly since?: Date | undefined;
   /** The latest time, inclusive. */
   readonly until?: Date | undefined;
+  /** Kinds of entry, or operations of the key-value store. */
   readonly kind?: readonly string[] | undefined;
   /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
@@ -43,6 +44,21 @@ export interface SelectorDecision {
 }
 
 const UINT64_MAX = 2n ** 64n - 1n;
+
+/** The table of `raft log inspect` shows these in its `kind` column, so `--kind` accepts them too. */
+export const SELECTABLE_OPERATIONS: readonly string[] = [
+  'put',
+  'delete',
+  'cas',
+  'replace',
+  'txn',
+  'grant',
+  'lock',
+  'release',
+  'expire',
+  'get',
+  'list',
+];
 
 export class MatchCount {
   readCount = 0;
@@ -85,7 +101,7 @@ export class Selection {
     this.#term = term;
     this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
-    this.#kinds = kind;
+    this.#kinds = kind?.map((each) => (each === 'config' ? 'configuration' : each));
     this.#grepPattern = grep === undefined ? undefined : compileGrepPattern(grep);
     this.#whereCondition = where;
     this.#estimatedTimes = estimatedTimes;
@@ -116,11 +132,16 @@ export class Selection {
     // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
     const [firstVars, ...otherVars] = EntryVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstVars === undefined) return false;
-    if (this.#kinds?.includes(firstVars.kind) === false) return false;
+    if (![firstVars, ...otherVars].some((each) => this.#hasSelectedKind(each))) return false;
     const grep = this.#grepPattern;
     if (grep !== undefined && !listSearchableTexts(firstVars.payload).some((text) => grep.test(text))) return false;
     const where = this.#whereCondition;
     return where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
+  }
+
+  #hasSelectedKind(vars: EntryVariables): boolean {
+    const isSelected = (kind: string) => kind === (SELECTABLE_OPERATIONS.includes(kind) ? vars.op : vars.kind);
+    return this.#kinds?.some(isSelected) ?? true;
   }
 
   #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {

@@ -34,6 +34,7 @@ describe('a selection', () => {
     ['a term', { term: 2n }, '4 5 6'],
     ['a kind', { kind: ['noop'] }, '1 4'],
     ['several kinds', { kind: ['session', 'configuration'] }, '5 6'],
+    ['the kinds that the table shows', { kind: ['put', 'delete', 'config'] }, '2 5 6'],
     ['a text', { grep: 'ann$' }, '5 8'],
     ['the members in a text', { grep: 'voters .*3' }, '6'],
     ['the words for a command', { grep: '^cas "user/bob" = "27" if it does not exist$' }, '3'],
