@@ -49,7 +49,10 @@ export const findRestartLoopsWhileDown: HealthRule = (observation) => findRestar
 export const findRestartLoopsWhileUp: HealthRule = (observation) => findRestartLoops(observation, { isUp: true });
 
 function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: boolean }): readonly Finding[] {
-  const restarting = listRestartingNodes(observation).filter(({ node }) => isRunning(node) === isUp);
+  // If a command has stopped the node, that is why it is down, and `findMissingNodes` says so.
+  const restarting = listRestartingNodes(observation).filter(
+    ({ node }) => isRunning(node) === isUp && node.probeFailure?.stopCause === undefined,
+  );
   return restarting.map(({ node, count, withinMs }) => {
     const error = observation.lastErrors.get(node.id ?? '');
     const restartsText = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;

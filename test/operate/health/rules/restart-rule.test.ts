@@ -9,7 +9,7 @@ import { threeNodes } from '../reports.ts';
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 /** The cluster when node 1 has seen these restarts of node 3, which is up or down at this moment. */
-function observed(restarts: Restarts, { isUp = true, lastError = '' } = {}) {
+function observed(restarts: Restarts, { isUp = true, lastError = '', stopCause = '' } = {}) {
   const peer: PeerStats = {
     id: nodeId('3'),
     lastContactMs: 5,
@@ -21,7 +21,11 @@ function observed(restarts: Restarts, { isUp = true, lastError = '' } = {}) {
   const answers = threeNodes({
     1: { stats: { peers: [peer] } },
     3: isUp ? { stats: { uptimeMs: restarts.lastMs ?? 0 } } : null,
-  });
+  }).map((answer) =>
+    stopCause && answer.response.type === 'stopped'
+      ? { ...answer, response: { ...answer.response, stopCause } }
+      : answer,
+  );
   const lastErrors = new Map(lastError === '' ? [] : [['3', lastError]]);
   return buildObservation(answers, { knownNodes: KNOWN, lastErrors }, 0);
 }
@@ -57,6 +61,12 @@ describe('a node that restarts again and again', () => {
         message: 'node3 is down. It has restarted 5 times in the last 18 s.',
         suggestions: ['raft cluster logs node3', 'raft cluster start node3'],
       },
+    ]);
+  });
+
+  it('is simply down if a command has killed it', () => {
+    expect(problems(loop, { isUp: false, stopCause: 'was killed with raft top' })).toMatchObject([
+      { code: 'node-down', message: expect.stringContaining('raft top'), suggestions: ['raft cluster start node3'] },
     ]);
   });
 
