@@ -76,7 +76,8 @@ export function renderConfigReport(report: ConfigReport, view: ClusterView): str
     name ?? id,
     part,
     heard === null ? '-' : heard ? 'yes' : 'no',
-    ...[matchIndex, lag].map((value) => (value === null ? '-' : String(value))),
+    // A match index of 0 means only that this leader has not reached the member.
+    ...(matchIndex ? [String(matchIndex), String(lag)] : ['-', '-']),
     url ?? '-',
   ]);
   const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`];

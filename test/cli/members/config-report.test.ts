@@ -117,6 +117,15 @@ describe('raft config get', () => {
     expect(text).not.toContain('no leader');
   });
 
+  it('shows no lag for a member that the leader has not reached', () => {
+    const status = statusOf('1', {
+      members: [member('1'), member('2', { isHeard: false, matchIndex: 0 }), member('3')],
+    });
+    const view = buildClusterView([answer(status), answer({ ...status, id: '3', role: 'follower' })], []);
+
+    expect(renderConfigReport(buildConfigReport(view, status), view)).toMatch(/^2 +voter +no +- +- /m);
+  });
+
   it('without a leader names the node that reported it', () => {
     const view = buildClusterView([answer({ ...follower('2'), leaderId: null })], []);
     const text = renderConfigReport(buildConfigReport(view, requirePresent(view.membersSource, 'a source')), view);
