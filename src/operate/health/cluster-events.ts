@@ -168,6 +168,6 @@ function describeServiceEvent(event: Exclude<ServiceEvent, Members>): string | u
     case 'slow':
       return event.what === 'disk'
         ? `fsync took ${formatDuration(event.tookMs, 'precise')}`
-        : `the process stalled for ${formatDuration(event.tookMs, 'precise')}`;
+        : `stalled for ${formatDuration(event.tookMs, 'precise')}`;
   }
 }

@@ -67,7 +67,7 @@ describe('raft top', () => {
     expect((await cluster.run('cluster', 'kill', 'node2', 'node3')).code).toBe(0);
 
     await terminal.shows(/^│ Writes are not possible: no leader\./m);
-    await terminal.shows(/^│ ! Writes are not possible: node2 and node3 are down/m);
+    await terminal.shows(/^│ ! No quorum: node2 and node3 are down/m);
     terminal.type('q');
     expect((await terminal.left()).code).toBe(0);
   });

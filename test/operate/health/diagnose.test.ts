@@ -101,7 +101,7 @@ describe('a node that does not answer', () => {
     expect(problems(answers)).toMatchObject([
       {
         message:
-          'Writes are not possible: node2 is down (a.log is damaged); node3 is down (b.log is damaged). A quorum needs 2 of 3 voters.',
+          'No quorum: node2 is down (a.log is damaged); node3 is down (b.log is damaged). A quorum needs 2 of 3 voters.',
         suggestions: [expect.stringMatching(/^raft recover plan /)],
       },
     ]);
@@ -125,7 +125,7 @@ describe('a node that does not answer', () => {
       {
         code: 'no-quorum',
         message:
-          'Writes are not possible: node1 is starting (its log is damaged, so it waits); node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
+          'No quorum: node1 is starting (its log is damaged, so it waits); node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
         suggestions: [expect.stringMatching(/^raft recover plan {3}# /)],
       },
     ]);
@@ -158,8 +158,7 @@ describe('a node that does not answer', () => {
     expect(problems(answers)).toMatchObject([
       {
         code: 'no-quorum',
-        message:
-          'Writes are not possible: node1 is down; node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
+        message: 'No quorum: node1 is down; node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
         suggestions: ['raft cluster start node1', 'raft recover plan   # if their data is permanently lost'],
       },
     ]);
@@ -181,7 +180,7 @@ describe('a node that does not answer', () => {
       {
         code: 'no-quorum',
         nodes: ['node2', 'node3'],
-        message: 'Writes are not possible: node2 and node3 are down. A quorum needs 2 of 3 voters.',
+        message: 'No quorum: node2 and node3 are down. A quorum needs 2 of 3 voters.',
       },
     ]);
   });

@@ -118,7 +118,7 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} lost data and cannot vote`]),
     ...(partitioned.length === 0 ? [] : [partitionText]),
   ];
-  const message = `Writes are not possible: ${reasons.join('; ')}. A quorum needs ${getQuorumSize(voters.length)} of ${voters.length} voters.`;
+  const message = `No quorum: ${reasons.join('; ')}. A quorum needs ${getQuorumSize(voters.length)} of ${voters.length} voters.`;
   const isOnlyPartitioned = absentVoters.length === 0 && outdated.length === 0;
   // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
   const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);

@@ -314,7 +314,7 @@ it('two nodes down and a third one cut off are too few voters, although three of
   const peerProbes = [seen('2', cut), { from: '2', to: '1', response: cut }];
 
   expect(problems(answers, { peerProbes })).toEqual([
-    ['no-quorum', 'Writes are not possible: node3 is down; node2 cannot reach node1. A quorum needs 2 of 3 voters.'],
+    ['no-quorum', 'No quorum: node3 is down; node2 cannot reach node1. A quorum needs 2 of 3 voters.'],
   ]);
 });
 

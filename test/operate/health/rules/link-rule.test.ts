@@ -142,7 +142,7 @@ it('without a leader, voters that do not reach each other are too few', () => {
 
   expect(overview.canElect).toBe(false);
   expect(overview.problems[0]?.message).toBe(
-    'Writes are not possible: node1 is down; node3 cannot reach node2. A quorum needs 2 of 3 voters.',
+    'No quorum: node1 is down; node3 cannot reach node2. A quorum needs 2 of 3 voters.',
   );
 });
 
@@ -160,7 +160,7 @@ it('without a leader, nodes that are all apart are not called cut off from one o
   const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 
   expect(overview.problems[0]?.message).toBe(
-    'Writes are not possible: node1, node2 and node3 cannot reach each other. A quorum needs 2 of 3 voters.',
+    'No quorum: node1, node2 and node3 cannot reach each other. A quorum needs 2 of 3 voters.',
   );
 });
 

@@ -56,7 +56,7 @@ describe('a majority that nobody who answers can see', () => {
   it('is none if one of its nodes certainly does not run', () => {
     expect(overviewOf('unreachable', 'refused')).toMatchObject({
       writes: 'refused',
-      problems: [{ message: expect.stringMatching(/^Writes are not possible: .* A quorum needs 2 of 3 voters\.$/) }],
+      problems: [{ message: expect.stringMatching(/^No quorum: .* A quorum needs 2 of 3 voters\.$/) }],
     });
   });
 });
