@@ -7,6 +7,7 @@ import { serverFlags } from '../cli/flags/flags.ts';
 import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
+import { hasLeftCluster } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
@@ -76,9 +77,5 @@ async function formatStatusReport(overview: ClusterOverview, { localCluster }: T
 
 /** Names the nodes that were removed and have stopped. Returns none without a leader: the member list may be stale. */
 function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
-  if (leader === null) return [];
-  // Check for `stopped` too: a node that is rejoining is also removed for a moment, but its process keeps running.
-  return nodes.flatMap(({ name, part: membership, state }) =>
-    state === 'stopped' && membership === 'removed' ? (name ?? []) : [],
-  );
+  return leader === null ? [] : nodes.filter(hasLeftCluster).flatMap(({ name }) => name ?? []);
 }

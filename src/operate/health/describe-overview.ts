@@ -80,3 +80,8 @@ export function isVoter({ part }: NodeOverview): boolean {
 export function hideZeroLag(node: NodeOverview): NodeOverview {
   return node.state === 'running' ? node : { ...node, lagMs: node.lagMs || null, lagEntries: node.lagEntries || null };
 }
+
+/** Whether a node was removed and has exited. One that is rejoining is also removed for a moment, but keeps running. */
+export function hasLeftCluster({ part, state }: NodeOverview): boolean {
+  return part === 'removed' && state === 'stopped';
+}

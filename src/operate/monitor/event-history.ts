@@ -1,5 +1,5 @@
 import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
-import { getNodeLabel } from '../health/describe-overview.ts';
+import { getNodeLabel, hasLeftCluster } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { CONTACT_TIMEOUT_MS, findNodeStateSinceMs } from './timeline/phase.ts';
 import { findLaneNode, SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
@@ -40,7 +40,8 @@ export class ClusterEventHistory {
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode?.state === 'stopped' && previousNode.stopCause !== node.stopCause) this.#addStopCause(node);
     const previousState = previousNode?.state ?? (hasGoneQuiet(node, overview.atMs) ? 'running' : node.state);
-    if (previousState === node.state) return;
+    // A removed node is meant to exit, and its removal is already an event.
+    if (previousState === node.state || hasLeftCluster(node)) return;
     const message = describeStateChange(previousState, node);
     if (message === undefined) return;
     const name = getNodeLabel(node);

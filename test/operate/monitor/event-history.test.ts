@@ -128,3 +128,10 @@ it('lists the outage before a restart once, whether or not a poll saw it', () =>
   expect(told(late.update(at(2, [started])))).toEqual(['0 node3 started', '-5.001 node3 stopped responding']);
   expect(told(early.update(at(2, [started])))).toEqual(['0 node3 started', '-5 node3 went down']);
 });
+
+it('does not report that a removed node went down', () => {
+  const seen = new ClusterEventHistory();
+  seen.update(at(0, [], { part: 'removed' }));
+
+  expect(seen.update(at(1, [], { part: 'removed', state: 'stopped' }))).toEqual([]);
+});

@@ -102,6 +102,7 @@ function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOve
 }
 
 function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
+  if (role === 'removed') return 'dim';
   if (!reachable) return 'alarm';
   if (role === 'leader') return 'leader';
   return role === 'follower' ? 'plain' : 'note';

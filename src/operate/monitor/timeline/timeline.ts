@@ -2,7 +2,7 @@
 // such as leader, follower or down; a period is an interval that the node spent in one phase.
 
 import { SECOND_MS } from '../../../lib/time.ts';
-import { getNodeLabel } from '../../health/describe-overview.ts';
+import { getNodeLabel, hasLeftCluster } from '../../health/describe-overview.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
@@ -103,6 +103,7 @@ export class Timeline {
     const isContinuous = atMs >= previousAtMs && atMs - previousAtMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
       const { periods } = this.#upsertLane(node);
+      if (hasLeftCluster(node)) continue;
       if (isContinuous) extendPeriods(periods, node, overview, previousAtMs);
       else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
