@@ -4,7 +4,7 @@
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
-import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel, hasLeftCluster } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import {
   computePhaseCells,
@@ -37,6 +37,12 @@ const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
 const MARKER_WIDTH = 2;
+
+/** The part of the lanes' top border that the legend must leave free. */
+const TITLE_WIDTH = 'Timeline ── '.length;
+
+/** The narrowest plain-text timeline, which still has room for the times at both ends. */
+const TEXT_CELLS_MIN = '14:02:12 14:03:12'.length;
 
 /** The width to the left of a chart, for its scale. */
 export const SCALE_WIDTH = '500 ms │'.length;
@@ -74,11 +80,11 @@ export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, row
   const lines = lanes.map(({ node, phases }): Line => {
     const isSelected = node.url === input.selectedUrl;
     const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), isSelected ? 'selected' : 'bold')];
-    // The last column is empty until half of its time has passed, and would blink.
-    const lane = renderLane(phases.with(-1, phases.at(-1) ?? classifyPhase(node, input.overview)));
-    return [...fitLine(label, columns - grid.count), ...lane];
+    return [...fitLine(label, columns - grid.count), ...renderLane(phases)];
   });
   const blanks = Array.from({ length: Math.max(0, rows - lines.length - 1) }, () => []);
+  // Without a spare row, the title has the only legend. The failures come last, so they are the ones that fit.
+  if (lines.length >= rows) return { lines, legendOverflow: renderLegend(lanes, columns - TITLE_WIDTH)[1] };
   const [legendOverflow, legend] = renderLegend(lanes, columns);
   return { lines: [...lines, ...blanks, legend], legendOverflow };
 }
@@ -106,7 +112,13 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
   const labelWidth = Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
   const gutterWidth = MARKER_WIDTH + labelWidth + ' 340 ms '.length;
   if (nodes.length === 0 || columns <= gutterWidth) return [];
-  const grid = buildGrid(input, columns - gutterWidth);
+  const fullGrid = buildGrid(input, columns - gutterWidth);
+  // Leave out the time before anything is known, so that the lanes of a young cluster stand beside their names.
+  const startsMs = [timeline.steps, ...timeline.lanes.map(({ periods }) => periods)].flatMap(
+    (all) => all[0]?.fromMs ?? [],
+  );
+  const knownCells = Math.ceil((fullGrid.toMs - Math.min(overview.atMs, ...startsMs)) / fullGrid.cellMs);
+  const grid = { ...fullGrid, count: Math.min(fullGrid.count, Math.max(TEXT_CELLS_MIN, knownCells)) };
   const lanes = listLanes(input, grid);
   const cells = computeThroughputCells(timeline.steps, grid);
   const renderRow = (label: string, rest: Line) => [
@@ -127,10 +139,13 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
   ];
 }
 
-function listLanes({ nodes, timeline }: TimelineInput, grid: TimeGrid) {
+function listLanes({ nodes, overview, timeline }: TimelineInput, grid: TimeGrid) {
   return nodes.map((node) => {
     const lane = timeline.lanes.find(({ url, id }) => (node.id === null ? url === node.url : id === node.id));
-    return { node, phases: computePhaseCells(lane?.periods ?? [], grid) };
+    const phases = computePhaseCells(lane?.periods ?? [], grid);
+    // The last column is empty until half of its time has passed, and would blink.
+    const currentPhase = hasLeftCluster(node) ? undefined : classifyPhase(node, overview);
+    return { node, phases: phases.with(-1, phases.at(-1) ?? currentPhase) };
   });
 }
 

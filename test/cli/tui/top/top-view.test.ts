@@ -4,7 +4,7 @@ import { measureText } from '../../../../src/cli/tui/screen/text-width.ts';
 import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
 import { formatTopText } from '../../../../src/cli/tui/top/top-text.ts';
 import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
-import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
+import type { ClusterOverview, NodeOverview } from '../../../../src/operate/health/overview.ts';
 import { Timeline } from '../../../../src/operate/monitor/timeline/timeline.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
@@ -108,4 +108,25 @@ it('explains every symbol of the lanes on 80 columns', () => {
   const text = renderRows(renderTopScreen(state, overview, timeline), 80).join('\n');
   for (const item of ['─ follower', '■ leader', 'x down', '= paused', '? no answer', '. starting'])
     expect(text.slice(text.indexOf('╭ Timeline'))).toContain(item);
+});
+
+function withNode3(changes: Partial<NodeOverview>): ClusterOverview {
+  return { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => (node.name === 'node3' ? { ...node, ...changes } : node)) };
+}
+
+it('explains a failure in the title if the lanes leave no row for the legend', () => {
+  const { nodes } = withNode3({ state: 'paused' });
+  const more = nodes.map((node) => ({ ...node, id: `${node.id}0`, url: `${node.url}0` }));
+  expect(frameOf({ ...HEALTHY, nodes: [...nodes, ...more] }, 80, 24).join('\n')).toMatch(/╭ Timeline .* = paused ╮/);
+});
+
+it('does not draw a removed node as down', () => {
+  const stopped = { state: 'stopped', reachable: false } as const;
+  expect(frameOf(withNode3(stopped), 80, 24).join('\n')).toContain('x down');
+  expect(frameOf(withNode3({ ...stopped, part: 'removed' }), 80, 24).join('\n')).not.toMatch(/x down|x │/);
+});
+
+it('puts the plain-text lanes of a young cluster beside their names', () => {
+  const young = { ...HEALTHY, leaderForMs: 20_000, events: [], history: { writesPerSecond: [], commitP99Ms: [] } };
+  expect(formatTopText(young, { columns: 100 })).toMatch(/^ {2}node1 {13,14}■{20,21}$/m);
 });
