@@ -11,7 +11,7 @@ interface Page<T> {
 const VALUES_PER_PAGE = 65_536;
 
 /** A growable list of numbers in typed arrays: 8 bytes a value, where objects would take several times as much. */
-export class Column<T extends number | bigint> {
+class Column<T extends number | bigint> {
   readonly #createPage: (length: number) => Page<T>;
   readonly #pages: Page<T>[] = [];
   #length = 0;

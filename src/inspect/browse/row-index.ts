@@ -8,7 +8,7 @@ import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
 import { MemberHistory } from '../entry/members.ts';
 import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
-import { Column, createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
+import { createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
 
 export type IndexedRow = IndexedEntry | IndexedDamage;
 
@@ -58,11 +58,16 @@ interface DamagedRow {
   readonly problem: Problem;
 }
 
-/** Locates every entry and damaged range in a log. An entry takes 16 bytes of memory: its command stays on disk. */
+/** Locates every entry and damaged range in a log. An entry takes 8 bytes of memory: its command stays on disk. */
 export class RowIndex {
   readonly #offsets = createNumberColumn();
-  /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
-  readonly #raftIndexes = new Column<bigint>((length) => new BigUint64Array(length));
+  /**
+   * Each row's Raft index minus its row number, modulo 2^64, which is constant while indexes are consecutive. A damaged
+   * row repeats the preceding index, so that binary search still works.
+   */
+  readonly #indexShifts = new RunLengthColumn();
+  /** The index and term of a native entry that would continue the last row; NaN if there is no such entry. */
+  readonly #successor = { index: Number.NaN, term: Number.NaN };
   #areIndexesAscending = true;
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
@@ -105,7 +110,7 @@ export class RowIndex {
   get extent(): RowExtent {
     const last = this.rowCount - 1;
     if (last < 0) return { offset: 0, index: 0n, term: 0n };
-    return { offset: this.#largestOffset, index: this.#raftIndexes.at(last), term: this.getTerm(last) ?? 0n };
+    return { offset: this.#largestOffset, index: this.#getIndex(last), term: this.getTerm(last) ?? 0n };
   }
 
   /** Assigns all rows that are added from here on to `segment`. */
@@ -117,11 +122,14 @@ export class RowIndex {
 
   /** Adds a native entry. Its record, at `frameStart` in `bytes`, is decoded only if `index` or `term` exceeds 2^53. */
   addEntry(offset: number, index: number, term: number, bytes: Uint8Array, frameStart: number): void {
+    const successor = this.#successor;
     const areSafeIntegers = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
-    this.#addEntryRow(
-      offset,
-      areSafeIntegers ? { index: BigInt(index), term: BigInt(term) } : decodeFrameUnchecked(bytes, frameStart, offset),
-    );
+    // Nearly every entry continues both runs. Creating bigints for each would take most of the time of indexing.
+    if (!areSafeIntegers) this.#addEntryRow(offset, decodeFrameUnchecked(bytes, frameStart, offset));
+    else if (index === successor.index && term === successor.term) this.#addOffset(offset);
+    else this.#addEntryRow(offset, { index: BigInt(index), term: BigInt(term) });
+    successor.index = areSafeIntegers ? index + 1 : Number.NaN;
+    successor.term = term;
   }
 
   /** An entry that the selection skips (`isShown` is false) gets no row, but can still overwrite earlier entries. */
@@ -137,7 +145,7 @@ export class RowIndex {
 
   #addEntryRow(offset: number, position: Position): void {
     const row = this.rowCount;
-    this.#areIndexesAscending &&= row === 0 || position.index > this.#raftIndexes.at(row - 1);
+    this.#areIndexesAscending &&= row === 0 || position.index > this.#getIndex(row - 1);
     this.#terms.add(row, position.term);
     this.#addRow(offset, position.index);
   }
@@ -153,14 +161,15 @@ export class RowIndex {
     const detail = shouldKeepDetail ? problem.detail : 'no details: the log has too many damaged ranges';
     const damage = { row: this.rowCount, problem: { ...problem, detail } };
     this.#damages.push(damage);
-    this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#raftIndexes.at(damage.row - 1));
+    this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#getIndex(damage.row - 1));
   }
 
   /** Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point. */
   truncate(rowCount: number, skippedCount: number): void {
     for (const listener of this.truncateListeners) listener(rowCount);
     this.#offsets.truncate(rowCount);
-    this.#raftIndexes.truncate(rowCount);
+    this.#indexShifts.truncate(rowCount);
+    this.#successor.index = Number.NaN;
     this.#terms.truncate(rowCount);
     this.#damages = this.#damages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
@@ -188,7 +197,7 @@ export class RowIndex {
     }
     const term = requirePresent(this.getTerm(row), 'the term of an entry');
     const offset = this.#offsets.at(row);
-    const index = this.#raftIndexes.at(row);
+    const index = this.#getIndex(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
     const earlierParts = this.#earlierParts.get(row);
     return {
@@ -220,9 +229,8 @@ export class RowIndex {
     if (this.rowCount === 0) return undefined;
     const exactRow = this.#areIndexesAscending ? undefined : this.#findIndexLinearly(index);
     if (exactRow !== undefined) return { row: exactRow, isExact: true };
-    const row = findPartitionPoint(this.rowCount, (each) => this.#raftIndexes.at(each) < index);
-    if (row < this.rowCount && this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row))
-      return { row, isExact: true };
+    const row = findPartitionPoint(this.rowCount, (each) => this.#getIndex(each) < index);
+    if (row < this.rowCount && this.#getIndex(row) === index && !this.#isDamagedRow(row)) return { row, isExact: true };
     const isInDamage = row > 0 && this.#isDamagedRow(row - 1);
     return { row: isInDamage ? row - 1 : Math.min(row, this.rowCount - 1), isExact: false };
   }
@@ -257,11 +265,20 @@ export class RowIndex {
     return termRun >= 0 ? this.#terms.getRunStartRow(termRun) : undefined;
   }
 
+  #getIndex(row: number): bigint {
+    return BigInt.asUintN(64, requirePresent(this.#indexShifts.findValue(row), 'the index of a row') + BigInt(row));
+  }
+
   #addRow(offset: number, index: bigint): void {
+    this.#indexShifts.add(this.rowCount, BigInt.asUintN(64, index - BigInt(this.rowCount)));
+    this.#successor.index = Number.NaN;
+    this.#addOffset(offset);
+  }
+
+  #addOffset(offset: number): void {
     this.#areOffsetsAscending &&= offset >= this.#lastOffset;
     this.#lastOffset = offset;
     this.#offsets.push(offset);
-    this.#raftIndexes.push(index);
     this.#largestOffset = Math.max(this.#largestOffset, offset);
   }
 
@@ -283,7 +300,7 @@ export class RowIndex {
   /** Finds the row of a Raft index in a log whose indexes are not ascending. Ignores overwritten entries. */
   #findIndexLinearly(index: bigint): number | undefined {
     for (let row = 0; row < this.rowCount; row++) {
-      const isFound = this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row);
+      const isFound = this.#getIndex(row) === index && !this.#isDamagedRow(row);
       if (isFound && !this.#overwrites.isOverwritten(row, index)) return row;
     }
     return undefined;
