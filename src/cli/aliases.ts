@@ -4,11 +4,16 @@ import { parseArgs } from 'node:util';
 
 /** The command or topic that each alias stands for. */
 export const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['backup check', 'backup verify'],
+  ['backup inspect', 'backup list'],
+  ['backup ls', 'backup list'],
   ['backup restore', 'snapshot restore'],
+  ['backup show', 'backup list'],
   ['backup status', 'backup list'],
   ['cluster list', 'cluster status'],
   ['cluster top', 'top'],
   ['config list', 'config get'],
+  ['config show', 'config get'],
   ['endpoint health', 'status'],
   ['endpoint status', 'status'],
   ['kv del', 'kv delete'],
@@ -19,7 +24,10 @@ export const ALIASES: ReadonlyMap<string, string> = new Map([
   ['ls', 'kv list'],
   ['member', 'config'],
   ['member list', 'config get'],
+  ['member show', 'config get'],
   ['members', 'config get'],
+  ['node list', 'status'],
+  ['node status', 'status'],
   ['snapshot status', 'snapshot inspect'],
 ]);
 
@@ -30,6 +38,15 @@ export function expandAlias(args: readonly string[]): string[] {
     if (command !== undefined && !isBackupCommand(args)) return [...command.split(' '), ...args.slice(length)];
   }
   return [...args];
+}
+
+/** Returns the alias by which the user called the command `id`, or else its name, so that errors repeat their words. */
+export function getTypedCommandName(id: string, args: readonly string[] = process.argv.slice(2)): string {
+  const name = id.replaceAll(':', ' ');
+  const candidates = [args.slice(0, 2), args.slice(0, 1)];
+  return (
+    candidates.find((words) => expandAlias([...words, '--help']).join(' ') === `${name} --help`)?.join(' ') ?? name
+  );
 }
 
 /** Without a further argument, `raft backup restore` backs up into ./restore. Scripts may rely on that. */

@@ -29,12 +29,15 @@ export async function main(
 ): Promise<void> {
   saveUserEnvironment(environment ?? process.env);
   applyNoColor();
-  const args = expandAlias(expandHelpAndVersion(typedArgs));
+  const aliasedArgs = expandHelpAndVersion(typedArgs);
+  const args = expandAlias(aliasedArgs);
   if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(prefixWithNpxIfNeeded(ROOT_HELP));
   try {
     await run(args, { root: fileURLToPath(root), plugins });
   } catch (error) {
-    const cause = isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
+    const cause = isUnknownCommand(error)
+      ? createUnknownCommandError(aliasedArgs, await readCommandNames(root))
+      : error;
     const exitCode = getRequestedExitCode(error) ?? reportFailure(cause, args);
     // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.
     const pending = [process.stdout, process.stderr].filter((stream) => stream.writable && stream.writableLength > 0);

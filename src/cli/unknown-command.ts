@@ -6,7 +6,7 @@ import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError, type RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
-import { ALIASES } from './aliases.ts';
+import { ALIASES, expandAlias, getTypedCommandName } from './aliases.ts';
 import { type Failure, HELP_SUGGESTION } from './failure.ts';
 
 const EDIT_DISTANCE_MAX = 2;
@@ -57,25 +57,26 @@ interface CommandGuess {
 }
 
 /** Creates the error for a command that oclif cannot find. `commands` lists all command names, such as `kv put`. */
-export function createUnknownCommandError(args: readonly string[], commands: readonly string[]): RaftError {
+export function createUnknownCommandError(typedArgs: readonly string[], commands: readonly string[]): RaftError {
+  const args = expandAlias(typedArgs);
   const firstFlagIndex = args.findIndex((arg) => arg.startsWith('-'));
   const words = args.slice(0, firstFlagIndex === -1 ? args.length : Math.max(firstFlagIndex, 1));
   const knownCommand = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
   if (knownCommand !== undefined) {
     const extraArguments = words.slice(knownCommand.split(' ').length).join(' ');
     return createUsageError(`Unexpected argument: ${truncateName(extraArguments)}.`, [
-      `raft ${knownCommand} --help   # explains its arguments and flags`,
+      `raft ${getTypedCommandName(knownCommand, typedArgs)} --help   # explains its arguments and flags`,
     ]);
   }
   const [firstWord = ''] = words;
   const topicCommands = commands.filter((name) => name.startsWith(`${firstWord} `));
-  const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
+  const typedName = typedArgs.slice(0, Math.min(words.length, topicCommands.length > 0 ? 2 : 1)).join(' ');
   const topic = topicCommands.length > 0 ? `${firstWord} ` : '';
   const names = [...commands, ...ALIASES.keys()].filter((name) => name.startsWith(topic));
   const guess = guessBySynonym(words, commands) ?? guessBySpelling(words, names);
   return createUsageError(`Unknown command: ${JSON.stringify(truncateName(typedName))}.`, [
     ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
-    `raft ${topic}--help   # lists the commands`,
+    `raft ${topic === '' ? '' : `${typedArgs[0]} `}--help   # lists the commands`,
   ]);
 }
 
@@ -161,7 +162,7 @@ export function addUsageSuggestions(failure: Failure, error: unknown, command: C
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
   const unknownFlag = findUnknownFlag(error);
   const suggestedFlag = unknownFlag === undefined ? undefined : findSimilarFlag(unknownFlag, flags);
-  const name = `raft ${command.id.replaceAll(':', ' ')}`;
+  const name = `raft ${getTypedCommandName(command.id)}`;
   const suggestions = [
     suggestedFlag === undefined
       ? `Usage: ${name}${formatUsageParameters(command)}`

@@ -25,6 +25,7 @@ describe('an unknown command', () => {
     [['cluster', 'stat'], 'Unknown command: "cluster stat".', 'Did you mean: raft cluster status'],
     [['cluster', 'sop'], 'Unknown command: "cluster sop".', 'Did you mean: raft cluster top'],
     [['membr', 'list'], 'Unknown command: "membr".', 'Did you mean: raft member list'],
+    [['member', 'ad', 'x'], 'Unknown command: "member ad".', 'Did you mean: raft config add x'],
     [['stop'], 'Unknown command: "stop".', 'Did you mean: raft cluster --help'],
     [['kill', 'node2'], 'Unknown command: "kill".', 'Did you mean: raft cluster kill node2'],
   ])('gets a suggestion: %j', async (words, message, meant) => {
@@ -94,7 +95,7 @@ it('never suggests a command that stops or deletes for a typo of any command or 
   const typos = [...commands, ...ALIASES.keys()].flatMap(listTypos).filter((typo) => findCommand(typo) === undefined);
 
   const dangerous = typos.flatMap((typo) => {
-    const [suggestion = ''] = createUnknownCommandError(expandAlias(typo.split(' ')), commands).suggestions;
+    const [suggestion = ''] = createUnknownCommandError(typo.split(' '), commands).suggestions;
     const command = findCommand(/^Did you mean: raft (.*)(?<!--help)$/.exec(suggestion)?.[1] ?? '');
     return command === undefined || HARMLESS.test(command) ? [] : [`${typo}: ${suggestion}`];
   });

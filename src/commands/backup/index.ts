@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { ALIASES } from '../../cli/aliases.ts';
 import { backupArgument, parseRetentionMs } from '../../cli/backup/arguments.ts';
@@ -44,6 +45,9 @@ restored; with your own state machine, this is checked only if you pass --machin
       this.note(
         `Backing up into ./${args.backup}. If you meant raft ${similarCommand}, add the directory of the backup.`,
       );
+    // Any other bare word may be a guess at a command too, such as `stop`.
+    else if (/^[a-z]+$/.test(args.backup) && !existsSync(args.backup))
+      this.note(`Backing up into the new directory ./${args.backup}. If you meant a command, see raft backup --help.`);
     const stopController = new AbortController();
     // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.
     this.setSignalHandler((signal) =>

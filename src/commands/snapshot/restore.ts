@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
+import { getTypedCommandName } from '../../cli/aliases.ts';
 import { parseClusterTarget } from '../../cli/backup/arguments.ts';
 import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
 import {
@@ -11,7 +12,6 @@ import {
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
@@ -21,6 +21,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { MachineNeededError } from '../../operate/backup/files.ts';
 import {
   buildRestoreTransaction,
@@ -90,10 +91,7 @@ If you pass --prefix "" or the backup is from another cluster, a warning shows h
     const loadSnapshot = () => loadSnapshotArgument(args.file, flags, this.note);
     if (peers !== undefined && outputDir !== undefined)
       return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir, flags.machine);
-    if (prefix === undefined || targetDirOrAddresses === undefined)
-      throw createUsageError('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
-        HELP_SUGGESTION,
-      ]);
+    if (prefix === undefined || targetDirOrAddresses === undefined) throw createNoTargetError(args.file);
     const clusterFlags = parseClusterTarget(targetDirOrAddresses, flags.tls);
     this.overrideClusterFlags(clusterFlags);
     const targetCluster = await findCluster(clusterFlags);
@@ -172,6 +170,15 @@ If you pass --prefix "" or the backup is from another cluster, a warning shows h
       ),
     );
   }
+}
+
+function createNoTargetError(file: string): Error {
+  const command = `raft ${getTypedCommandName(SnapshotRestore.id)} ${quoteShellArg(file)}`;
+  return createUsageError('Choose where to restore to.', [
+    `raft cluster up --restore ${quoteShellArg(file)} --dir restored --base-port 0   # a new local cluster`,
+    `${command} --peers ID=URL,… --output DIR   # a new cluster on other hosts`,
+    `${command} --prefix PREFIX --to CLUSTER   # keys in a running cluster`,
+  ]);
 }
 
 /** Warns of an empty prefix (an unset shell variable) or a backup of another cluster: either can delete most keys. */

@@ -49,3 +49,21 @@ it('a command does not read standard input unless asked to', async () => {
 
   expect(output.match(/^Error: .*(one|two)\.log/gm)).toHaveLength(2);
 });
+
+it('repeats an alias in a usage error, and offers every way to restore', async () => {
+  const [add, restore] = await Promise.all([raft(['member', 'add']), raft(['backup', 'restore', 'bk'])]);
+
+  expect(add).toMatchObject({ code: 2, stderr: expect.stringContaining('Usage: raft member add MEMBER') });
+  expect(restore.code).toBe(2);
+  expect(restore.stderr).toMatch(/raft cluster up --restore bk .*raft backup restore bk --peers .* bk --prefix /s);
+});
+
+it('names the directory if a guessed backup command starts a backup', async () => {
+  const cwd = temporaryDirectory();
+  const backUp = async (word: string) => (await raft(['backup', word], { cwd })).stderr;
+  const [show, stop, path] = await Promise.all([backUp('show'), backUp('stop'), backUp('./stop')]);
+
+  expect(show).toContain('Backing up into ./show. If you meant raft backup list,');
+  expect(stop).toContain('Backing up into the new directory ./stop.');
+  expect(path).not.toContain('If you meant');
+});
