@@ -49,6 +49,9 @@ const DESTRUCTIVE_COMMANDS: ReadonlySet<string> = new Set([
 /** Words that get only a help page: `demote` needs other arguments, and `stop` may be a typo of `top`. */
 const HELP_PAGES = new Map(Object.entries({ demote: 'config set --help', stop: 'cluster --help' }));
 
+/** `raft node stop node1` means `raft cluster stop node1`. */
+const LOCAL_NODE_ACTIONS: readonly string[] = ['kill', 'pause', 'remove', 'restart', 'resume', 'start', 'stop'];
+
 interface CommandGuess {
   /** The name of a command or of a topic. */
   readonly name: string;
@@ -92,13 +95,16 @@ function formatCorrectedCommand(args: readonly string[], { name, replacedWordCou
 
 /** Guesses the command from `SYNONYMS` or from a missing topic: `kv set`, `set` and `put` all mean `kv put`. */
 function guessBySynonym(
-  [first = '', second]: readonly string[],
+  [first = '', second, third]: readonly string[],
   commands: readonly string[],
 ): CommandGuess | undefined {
   if (SYNONYMS.status?.includes(first) === true) return { name: 'status', replacedWordCount: 1 };
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
+  // Without a node, `cluster stop` would stop them all, and `start` more likely means `node run`.
+  if (first === 'node' && LOCAL_NODE_ACTIONS.includes(word) && (third !== undefined || word !== 'start'))
+    return { name: `cluster ${word}${third === undefined ? ' NODE' : ''}`, replacedWordCount: 2 };
   const helpPage = HELP_PAGES.get(word);
   if (helpPage !== undefined) return { name: helpPage, replacedWordCount: Number.POSITIVE_INFINITY };
   const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
@@ -131,7 +137,9 @@ function isDestructive(name: string): boolean {
 
 /** Like `findSimilarName`, but finds nothing if a destructive command is closer than every other name. */
 function findHarmlessName(typed: string, names: readonly string[]): string | undefined {
-  const name = findSimilarName(typed, [...names.filter((each) => !isDestructive(each)), ...names]);
+  // On a tie, the longer name has more in common with the input: `tp` is `top`, not `up`.
+  const harmless = names.filter((each) => !isDestructive(each)).sort((a, b) => b.length - a.length);
+  const name = findSimilarName(typed, [...harmless, ...names]);
   return name === undefined || isDestructive(name) ? undefined : name;
 }
 
@@ -146,7 +154,9 @@ function findSimilarName(typed: string, names: readonly string[]): string | unde
   if (typed.length <= EDIT_DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
   const candidates = names
     .map((name) => ({ name, distance: editDistance(typed, name) }))
-    .filter(({ distance }) => distance > 0 && distance <= EDIT_DISTANCE_MAX);
+    .filter(({ distance }) => distance > 0 && distance <= EDIT_DISTANCE_MAX)
+    // Two edits turn too many words into one as short as `up`.
+    .filter(({ name, distance }) => distance < name.slice(name.lastIndexOf(' ') + 1).length);
   return candidates.toSorted((a, b) => a.distance - b.distance)[0]?.name;
 }
 

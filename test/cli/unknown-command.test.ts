@@ -26,6 +26,11 @@ describe('an unknown command', () => {
     [['cluster', 'sop'], 'Unknown command: "cluster sop".', 'Did you mean: raft cluster top'],
     [['membr', 'list'], 'Unknown command: "membr".', 'Did you mean: raft member list'],
     [['member', 'ad', 'x'], 'Unknown command: "member ad".', 'Did you mean: raft config add x'],
+    [['cluster', 'tp'], 'Unknown command: "cluster tp".', 'Did you mean: raft cluster top'],
+    [['cluster', 'dump'], 'Unknown command: "cluster dump".', 'raft cluster --help   # lists the commands'],
+    [['node', 'stop'], 'Unknown command: "node stop".', 'Did you mean: raft cluster stop NODE'],
+    [['node', 'start', 'node2'], 'Unknown command: "node start".', 'Did you mean: raft cluster start node2'],
+    [['node', 'start'], 'Unknown command: "node start".', 'Did you mean: raft node run'],
     [['stop'], 'Unknown command: "stop".', 'Did you mean: raft cluster --help'],
     [['kill', 'node2'], 'Unknown command: "kill".', 'Did you mean: raft cluster kill node2'],
   ])('gets a suggestion: %j', async (words, message, meant) => {
