@@ -16,7 +16,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { listBackup } from '../../operate/backup/directory.ts';
-import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { type Cluster, getNodePaths } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
 import { optionalArgument } from '../flags/arguments.ts';
@@ -160,7 +160,12 @@ export async function resolveLogPath(name: string, clusterDir: string | undefine
   if (existsSync(name)) return name;
   const cluster = await findLocalCluster(clusterDir);
   if (cluster === undefined) return name;
-  return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
+  const nodeName = name.replace(/\.log$/, '');
+  const node = findNode(cluster.nodes, nodeName);
+  if (node !== undefined) return node.dataDir;
+  // A removed node keeps its data unless it was purged.
+  const { dataDir } = getNodePaths(cluster.dir, nodeName);
+  return cluster.removed.some((each) => each.name === nodeName) && existsSync(dataDir) ? dataDir : name;
 }
 
 /** Reads the cluster in `dir`. Without `dir`, tries the default cluster directory, then the working directory. */

@@ -1,8 +1,9 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog, listLogs } from '../../cli/log/choose-log.ts';
@@ -95,6 +96,9 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
     if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
+      // Report a wrong name first: the examples below would repeat it.
+      if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
+        await this.requireLog(firstName, flags.dir);
       const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
       const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
       if (names.length === 1)

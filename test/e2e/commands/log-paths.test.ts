@@ -2,7 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
-import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
+import { removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -41,4 +42,20 @@ it("diff --keys says that it does not read raft's own backups, and what does", a
   expect([backup.code, snapshot.code]).toEqual([66, 65]);
   expect(backup.stderr).toMatch(/backup is a backup directory, not a log.*raft snapshot restore backup /s);
   expect(snapshot.stderr).toMatch(/saved is a snapshot, not a log.*raft snapshot restore saved /s);
+});
+
+it('finds a removed node by name, and lists the nodes if the name is wrong or missing', async () => {
+  const cwd = await createLogs();
+  const cluster = await requireCluster(join(cwd, 'raft-data'));
+  await removeFromClusterFile(cluster, [cluster.nodes[1]?.id ?? '']);
+
+  const [removed, wrong, missing] = await Promise.all([
+    raft(['log', 'inspect', 'node2'], { cwd }),
+    raft(['log', 'diff', 'node9'], { cwd }),
+    raft(['log', 'repair'], { cwd }),
+  ]);
+
+  expect(removed).toMatchObject({ code: 0, stdout: expect.stringContaining('"a" = "2"') });
+  expect(wrong).toMatchObject({ code: 66, stderr: expect.stringMatching(/node9 does not exist.*node1, node3/s) });
+  expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('to repair: node1, node3.') });
 });
