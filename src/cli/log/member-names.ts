@@ -1,22 +1,30 @@
-import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { resolve } from 'node:path';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { readLogIdentity } from '../../inspect/source/node-identity.ts';
-import { decodeClusterFile } from '../../operate/local/cluster-format.ts';
-import { CLUSTER_FILE } from '../../operate/local/names.ts';
 import { nodeId } from '../../raft/model/brands.ts';
+import { parseClusterFlags } from '../cluster/cluster-flags.ts';
+import { findLocalCluster } from './find-log.ts';
 
-/** Adds the names of a log's own node and of the local cluster around it. An unreadable file only costs its names. */
+/** `raft cluster` generates random ids from here up. Smaller ids, such as 1, recur in unrelated clusters. */
+const RANDOM_ID_MIN = 2 ** 63;
+
+/**
+ * Adds the names of a log's own node, of the cluster around it, and of the cluster that the command line selects, from
+ * which the log may have been copied. An unreadable file only costs its names.
+ */
 export async function loadMemberNames(location: LogLocation, members = new MemberHistory()): Promise<MemberHistory> {
   const identity = await readLogIdentity(location).catch(() => undefined);
   if (identity !== undefined) members.names.set(identity.id, identity.name);
   members.initialVoters = identity?.peers.map(({ id, url }) => ({ id: nodeId(id), url, incarnation: null })) ?? [];
   const dataDir = getDataDirectory(location);
-  if (dataDir === undefined) return members;
-  const cluster = await readFile(join(dirname(dataDir), CLUSTER_FILE))
-    .then((bytes) => decodeClusterFile(bytes, dirname(dataDir)))
-    .catch(() => undefined);
-  for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])]) members.names.set(id, name);
+  // `before-rejoin-N` is one level deeper than a data directory.
+  const outerDirs = dataDir === undefined ? [] : [resolve(dataDir, '../..'), resolve(dataDir, '..')];
+  for (const dir of [parseClusterFlags(process.argv.slice(2)).dir, ...outerDirs]) {
+    const cluster = await findLocalCluster(dir).catch(() => undefined);
+    if (cluster === undefined) continue;
+    for (const { id, name } of [...cluster.removed, ...cluster.nodes])
+      if (cluster.clusterId === identity?.clusterId || Number(id) >= RANDOM_ID_MIN) members.names.set(id, name);
+  }
   return members;
 }

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -63,4 +63,25 @@ it('diff and bisect describe a change of learners by what it changes', async () 
   ]);
 
   for (const { stdout } of results) expect(stdout).toContain('add 2 as a learner');
+});
+
+it('names the members in a copy of a log, but only by ids that no other cluster can have', async () => {
+  const cwd = temporaryDirectory();
+  const { dir, nodes } = await createCluster(join(cwd, 'raft-data'), { machine: 'kv', ports: [1, 2] });
+  const [first = '', second = ''] = nodes.map(({ id }) => id);
+  writeFileSync(join(dir, 'cluster.json'), readFileSync(join(dir, 'cluster.json'), 'utf8').replaceAll(first, '1'));
+  const log = encodeFrames(entriesOf([[1, { voters: ['1', second] }]]));
+  const [aside, copy] = [join(dir, 'node2/before-rejoin-1'), join(temporaryDirectory(), 'copy')];
+  for (const dataDir of [aside, copy]) {
+    mkdirSync(join(dataDir, 'log'), { recursive: true });
+    writeFileSync(join(dataDir, segmentName(1)), log);
+  }
+
+  const results = await Promise.all([
+    raft(['log', 'inspect', aside]),
+    raft(['log', 'inspect', copy], { cwd }),
+    raft(['log', 'inspect', copy, '--dir', dir]),
+  ]);
+
+  for (const { stdout } of results) expect(stdout).toContain('2 voters: 1, node2');
 });
