@@ -34,7 +34,8 @@ export class ChaosCommand extends BaseCommand {
   static override description =
     prose`Kills, pauses and demotes nodes, and disrupts the network. Then it undoes the faults, and checks that no
 acknowledged write was lost, that the client history is linearizable, and that lock holders never overlapped. The exit
-code is 4 if a check fails, and 5 if the cluster does not recover. Press Ctrl-C to skip to the checks.
+code is 4 if a check fails, and 5 if a node exits unexpectedly or the cluster does not recover. Press Ctrl-C to skip to
+the checks.
 
 Test keys start with chaos/, and are deleted if all checks pass. A state machine built with defineMachine gets random
 commands instead, which change its state permanently, and is checked against a replay of the log.`;

@@ -1,5 +1,6 @@
 // The report of `raft chaos`, and the actions with which it injects faults into a local cluster.
 
+import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
@@ -7,7 +8,9 @@ import { getCurrentProgramArgs, launchNodes } from '../../operate/local/launch.t
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { signalAndWait } from '../../operate/local/node-actions.ts';
 import { findNodeProcess, type NodeState, readProgramArgs } from '../../operate/local/node-process.ts';
+import { readLastError } from '../../operate/local/output.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
+import { readStopCause } from '../../operate/local/stop-record.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
@@ -50,7 +53,8 @@ export function renderChaosSummary(report: ChaosReport): string {
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
     ...(keptKeys === null ? [] : [`The test keys were kept: raft kv list ${keptKeys}`]),
     '',
-    ...(longestGap.ms < LONG_WRITE_GAP_MS ? [] : [describeLongGap(longestGap.ms)]),
+    // A liveness failure explains the gap better than a guess about the host.
+    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness' ? [] : [describeLongGap(longestGap.ms)]),
     describeVerdict(report),
   ].join('\n');
 }
@@ -108,8 +112,12 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
     const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
     return nodes.filter((_, i) => processes[i]?.state === state);
   };
+  const killedIds = new Set<string>();
   return {
-    kill: (nodes) => signalAndWait(nodes, 'SIGKILL', 'raft chaos'),
+    async kill(nodes) {
+      for (const { id } of nodes) killedIds.add(id);
+      await signalAndWait(nodes, 'SIGKILL', 'raft chaos');
+    },
     pause: (nodes) => signalAndWait(nodes, 'SIGSTOP', 'raft chaos'),
     resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT', 'raft chaos'),
     async start(nodes) {
@@ -120,7 +128,26 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
       const getProgram = ({ id }: ClusterNode) => programArgsById.get(id) ?? getCurrentProgramArgs(cluster);
       const children = await launchNodes(updatedCluster, toStart, 'detached', getProgram);
       if (children.length > 0) await waitForResponses(children);
+      for (const { id } of nodes) killedIds.delete(id);
     },
     setNetwork: (faults) => setLinkFaults(cluster, faults),
+    async findUnexpectedExit() {
+      const exited = (await filterByState(cluster.nodes, 'stopped')).filter(({ id }) => !killedIds.has(id));
+      if (exited.length === 0) return undefined;
+      const names = exited.map(({ name }) => name);
+      // One cause keeps the verdict short. Nodes that exit together usually share it.
+      const cause = (await Promise.all(exited.map(describeExitCause))).find((text) => text !== '') ?? '';
+      return new RaftError(
+        'unreachable',
+        `${names.join(', ')} exited without being stopped by chaos. ${cause}See the output: raft cluster logs ${names.join(' ')}`,
+      );
+    },
   };
+}
+
+/** Returns a sentence and a space, or nothing if the cause is unknown, as after a crash. */
+async function describeExitCause(node: ClusterNode): Promise<string> {
+  const error = await readLastError(node);
+  const cause = error === undefined ? await readStopCause(node) : `failed: ${error.reason}`;
+  return cause === undefined ? '' : `${node.name} ${cause}. `;
 }

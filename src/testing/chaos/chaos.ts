@@ -115,7 +115,7 @@ export class ChaosRun {
 
   /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
-    const { cluster, stopSignal, durationMs, machine } = this.#options;
+    const { cluster, stopSignal, durationMs, machine, actions } = this.#options;
     const originalMembers = getStableMembership(requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)));
     const stopFaults = new AbortController();
     stopSignal.addEventListener('abort', () => stopFaults.abort());
@@ -130,12 +130,16 @@ export class ChaosRun {
     clientsDone.catch(() => stopFaults.abort());
     const faultError = await this.#injectFaults(stopFaults.signal).then(() => undefined, toRaftError);
     clearTimeout(timer);
+    // Look before the recovery restarts the node, which would hide a crash.
+    const exitError = await actions.findUnexpectedExit();
     const recoveryError = await this.#recover(originalMembers);
+    const runError = exitError ?? faultError ?? (await actions.findUnexpectedExit()) ?? recoveryError;
     stopClients.abort();
     await clientsDone;
     this.#closeWriteGap();
-    const runError = faultError ?? recoveryError;
-    return machine === undefined ? this.#buildReport(runError) : this.#buildMachineReport(machine, runError);
+    return machine === undefined
+      ? this.#buildReport(runError, recoveryError)
+      : this.#buildMachineReport(machine, runError, recoveryError);
   }
 
   #runClients(signal: AbortSignal): readonly Promise<void>[] {
@@ -164,6 +168,8 @@ export class ChaosRun {
       await wait(PAUSE_RANGE_MS);
       if (stopFaults.aborted) return;
       const fault = await chooseFault({ cluster, actions, prng: this.#prng, faultCount: this.#faultCount });
+      const exitError = await actions.findUnexpectedExit();
+      if (exitError !== undefined) throw exitError;
       this.#faultCount++;
       this.#lastFault = fault.description;
       log(fault.description);
@@ -209,12 +215,13 @@ export class ChaosRun {
     return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not agree on a leader.`);
   }
 
-  async #buildReport(runError: RaftError | undefined): Promise<ChaosReport> {
+  /** Checks for lost writes even after `runError`, provided that the cluster has recovered. */
+  async #buildReport(runError: RaftError | undefined, recoveryError: RaftError | undefined): Promise<ChaosReport> {
     const { operations } = this.history;
     const writes = operations.filter(({ action }) => action.type !== 'get');
     const acknowledged = writes.filter(({ outcome }) => outcome.type === 'done');
-    const lostKeysOrError = runError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
-    const livenessError = lostKeysOrError instanceof RaftError ? lostKeysOrError : undefined;
+    const lostKeysOrError = recoveryError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
+    const livenessError = runError ?? (lostKeysOrError instanceof RaftError ? lostKeysOrError : undefined);
     const lostKeys = lostKeysOrError instanceof RaftError ? null : lostKeysOrError;
     const verdict = checkLinearizability(operations);
     const violation = findViolation(verdict, livenessError, lostKeys ?? [], this.#lockWorkload.violation);
@@ -240,10 +247,14 @@ export class ChaosRun {
     };
   }
 
-  async #buildMachineReport(machine: MachineWorkload, runError: RaftError | undefined): Promise<ChaosReport> {
-    const result = runError ?? (await machine.check().catch(toRaftError));
+  async #buildMachineReport(
+    machine: MachineWorkload,
+    runError: RaftError | undefined,
+    recoveryError: RaftError | undefined,
+  ): Promise<ChaosReport> {
+    const result = recoveryError ?? (await machine.check().catch(toRaftError));
     const verdict = result instanceof RaftError ? undefined : result;
-    const detail = result instanceof RaftError ? result.message : result.problem;
+    const detail = verdict?.problem ?? runError?.message ?? (result instanceof RaftError ? result.message : undefined);
     return {
       faults: this.#faultCount,
       answered: this.#answeredCount,
@@ -255,7 +266,8 @@ export class ChaosRun {
       linearizable: verdict === undefined ? null : verdict.isLinearizable,
       longestGap: this.#longestGap,
       locks: this.#lockWorkload.counts,
-      violation: detail === undefined ? null : { kind: verdict ? 'safety' : 'liveness', detail, operations: [] },
+      violation:
+        detail === undefined ? null : { kind: verdict?.problem ? 'safety' : 'liveness', detail, operations: [] },
       keptKeys: null,
       commands: machine.sampler.counts,
     };

@@ -17,6 +17,8 @@ export interface ChaosActions {
   /** Starts the nodes with the executable that they ran before, and resolves once they respond. */
   start(nodes: readonly ClusterNode[]): Promise<void>;
   setNetwork(faults: LinkFaults): Promise<void>;
+  /** Returns an error if a node is down that `kill` did not stop. */
+  findUnexpectedExit(): Promise<RaftError | undefined>;
 }
 
 export interface ChaosFault {

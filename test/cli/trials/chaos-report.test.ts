@@ -27,6 +27,8 @@ it.each<[string, Partial<ChaosReport>]>([
 
 it('warns only if writes were impossible for long', () => {
   expect(render({}).join()).not.toContain('WARNING');
+  const violation = { kind: 'liveness', detail: 'node1 exited.', operations: [] } as const;
+  expect(render({ longestGap: { ms: 24_000, after: 'x' }, violation }).join()).not.toContain('WARNING');
   expect(render({ longestGap: { ms: 24_000, after: 'x' } }).at(-2)).toMatch(
     /^WARNING: Writes were impossible for 24\.0 s/,
   );

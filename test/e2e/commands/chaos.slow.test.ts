@@ -107,6 +107,19 @@ it('chaos reports an acknowledged write that is gone, also after Ctrl-C', async 
   });
 });
 
+it('chaos fails if a node exits that it did not stop, and still checks the writes', async () => {
+  const chaos = cluster.start('chaos', '--duration', '600');
+  // Chaos may itself be killing or starting nodes, so wait for a fault that leaves the processes alone.
+  await chaos.line(/cut off|can only|delayed/);
+  await cluster.kill('node2');
+
+  const { code, stdout } = await chaos.ended;
+
+  expect(stdout).toContain('none lost');
+  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^FAILED: node2 exited without being stopped by chaos/);
+  expect(code).toBe(5);
+});
+
 it('chaos passes a defined machine, and catches a version of it that is not deterministic', async () => {
   await using own = await TestCluster.create();
   const file = resolve('test/fixtures/machines/queue.js');
