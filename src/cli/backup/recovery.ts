@@ -16,6 +16,7 @@ import { formatMachineArgument, loadOptionalMachine } from '../flags/machine-fla
 import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
+import { findNodeDirectory } from '../log/find-log.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
@@ -40,7 +41,7 @@ export async function loadRecoveryPlan(
     namesOrPaths.length > 0
       ? namesOrPaths
           .map(parseDirectory)
-          .map((name) => ({ name, directory: (cluster && findNode(cluster.nodes, name))?.dataDir ?? name }))
+          .map((name) => ({ name, directory: (cluster && findNodeDirectory(cluster, name)) ?? name }))
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));

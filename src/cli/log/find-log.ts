@@ -159,13 +159,14 @@ function isCertainlyAbsent(path: string): boolean {
 export async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
   const cluster = await findLocalCluster(clusterDir);
-  if (cluster === undefined) return name;
-  const nodeName = name.replace(/\.log$/, '');
-  const node = findNode(cluster.nodes, nodeName);
-  if (node !== undefined) return node.dataDir;
-  // A removed node keeps its data unless it was purged.
-  const { dataDir } = getNodePaths(cluster.dir, nodeName);
-  return cluster.removed.some((each) => each.name === nodeName) && existsSync(dataDir) ? dataDir : name;
+  return (cluster && findNodeDirectory(cluster, name.replace(/\.log$/, ''))) ?? name;
+}
+
+/** Finds the data directory of a node. A removed node counts if it was not purged and no path has its name. */
+export function findNodeDirectory(cluster: Cluster, name: string): string | undefined {
+  const { dataDir } = getNodePaths(cluster.dir, name);
+  const isRemoved = cluster.removed.some((node) => node.name === name) && existsSync(dataDir) && !existsSync(name);
+  return findNode(cluster.nodes, name)?.dataDir ?? (isRemoved ? dataDir : undefined);
 }
 
 /** Reads the cluster in `dir`. Without `dir`, tries the default cluster directory, then the working directory. */

@@ -49,13 +49,15 @@ it('finds a removed node by name, and lists the nodes if the name is wrong or mi
   const cluster = await requireCluster(join(cwd, 'raft-data'));
   await removeFromClusterFile(cluster, [cluster.nodes[1]?.id ?? '']);
 
-  const [removed, wrong, missing] = await Promise.all([
+  const [removed, plan, wrong, missing] = await Promise.all([
     raft(['log', 'inspect', 'node2'], { cwd }),
+    raft(['recover', 'plan', 'node2'], { cwd }),
     raft(['log', 'diff', 'node9'], { cwd }),
     raft(['log', 'repair'], { cwd }),
   ]);
 
   expect(removed).toMatchObject({ code: 0, stdout: expect.stringContaining('"a" = "2"') });
+  expect(plan.stderr).toContain(join('raft-data', 'node2'));
   expect(wrong).toMatchObject({ code: 66, stderr: expect.stringMatching(/node9 does not exist.*node1, node3/s) });
   expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('to repair: node1, node3.') });
 });
