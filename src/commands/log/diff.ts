@@ -96,11 +96,10 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
     if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
-      // Report a wrong name first: the examples below would repeat it.
-      if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
-        await this.requireLog(firstName, flags.dir);
       const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
       const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
+      if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
+        throw createUsageError(`${firstName} does not exist.`, examples);
       if (names.length === 1)
         examples.push(`raft log diff ${quoteShellArg(firstName)} --alone   # if no other member is left`);
       throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);

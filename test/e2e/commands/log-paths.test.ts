@@ -58,6 +58,6 @@ it('finds a removed node by name, and lists the nodes if the name is wrong or mi
 
   expect(removed).toMatchObject({ code: 0, stdout: expect.stringContaining('"a" = "2"') });
   expect(plan.stderr).toContain(join('raft-data', 'node2'));
-  expect(wrong).toMatchObject({ code: 66, stderr: expect.stringMatching(/node9 does not exist.*node1, node3/s) });
+  expect(wrong).toMatchObject({ code: 2, stderr: expect.stringMatching(/node9 does not exist.*diff node1 node3/s) });
   expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('to repair: node1, node3.') });
 });
