@@ -26,9 +26,10 @@ export function renderNodeCircle(
   const followerLines = periods.flatMap((period, i) =>
     leaderPosition >= 0 && period?.[2] === 'follower' ? [renderLink(points, leaderPosition, i, 'follows')] : [],
   );
-  const nodes = lanes.map(({ name }, i) => {
+  const nodes = lanes.flatMap(({ name }, i) => {
     const [x, y] = points[i] ?? [0, 0];
-    const phase = periods[i]?.[2] ?? 'silent';
+    const phase = periods[i]?.[2];
+    if (phase === undefined) return [];
     const shortName = name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX - 1)}…` : name;
     const phaseLabel = PHASE_LABELS[phase].name;
     return createSvgElement(
@@ -44,7 +45,10 @@ export function renderNodeCircle(
     'svg',
     { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, 'aria-hidden': 'true' },
     ...followerLines,
-    ...renderBlockedLinks(points, blockedLinks),
+    ...renderBlockedLinks(
+      points,
+      blockedLinks.filter(([from, to]) => periods[from] && periods[to]),
+    ),
     ...nodes,
   );
 }

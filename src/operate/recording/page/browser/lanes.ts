@@ -65,7 +65,10 @@ export function renderInterruptions(data: PageData): readonly HTMLElement[] {
 /** Renders a vertical line at each time when a node became leader. */
 export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
   const electionTimesMs = data.lanes.flatMap(({ periods }) =>
-    periods.flatMap(([fromMs, , phase]) => (phase === 'leader' && fromMs > 0 ? [fromMs] : [])),
+    periods
+      .filter(([, , phase]) => phase === 'leader')
+      // A leader that continues its term after a pause is not new.
+      .flatMap(([fromMs, , , term], i, all) => (fromMs > 0 && term !== all[i - 1]?.[3] ? [fromMs] : [])),
   );
   return electionTimesMs.map((offsetMs) => positionBox(data, createHtmlElement('div', 'election'), offsetMs, offsetMs));
 }

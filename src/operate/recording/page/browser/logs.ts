@@ -25,10 +25,11 @@ export function renderLogBars(
   const logStates = findLastLogStates(data, framePosition);
   const barStartIndex = Math.min(
     previousCommitIndex - ENTRIES_SHOWN_MIN,
-    ...logStates.flatMap((logState) => (logState === null ? [] : logState[2] - 1)),
+    ...logStates.flatMap((logState, i) => (logState === null || periods[i] === undefined ? [] : logState[2] - 1)),
   );
-  return data.lanes.map(({ name }, i) => {
+  return data.lanes.flatMap(({ name }, i) => {
     const [logState, phase] = [logStates[i] ?? null, periods[i]?.[2]];
+    if (phase === undefined) return [];
     // Only a leader's or follower's last index ([1]) counts. Another node's uncommitted entries may be overwritten.
     const lastIndex = logState?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
     const missingCount = Math.max(0, previousCommitIndex - lastIndex);

@@ -110,7 +110,7 @@ function showTime(atMs: number): void {
   requireElement('#remark').textContent = text;
   requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[blockedLinksId] ?? []));
   requireElement('#logs ul').replaceChildren(...renderLogBars(data, framePosition, periods));
-  const states = lanes.map(({ name }, i) => `${name}: ${PHASE_LABELS[periods[i]?.[2] ?? 'silent'].name}`);
+  const states = periods.flatMap((period, i) => (period ? [`${lanes[i]?.name}: ${PHASE_LABELS[period[2]].name}`] : []));
   timelineTrack.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
   timelineTrack.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
   const currentEventPosition = moments.findLastIndex((moment) => moment.atMs <= positionMs);

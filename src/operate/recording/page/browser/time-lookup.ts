@@ -3,11 +3,12 @@
 
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 
-/** Returns each node's period at `offsetMs`, or undefined for a node that has no periods. */
-export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
-  return lanes.map(
-    ({ periods }) => periods[findFirstPosition(periods, ([, toMs]) => toMs > offsetMs)] ?? periods.at(-1),
-  );
+/** Returns each node's period at `offsetMs`, or undefined if it is not a member or its state is unknown. */
+export function findPeriodsAt({ lanes, spanMs }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
+  return lanes.map(({ periods }) => {
+    const period = periods[findFirstPosition(periods, ([fromMs]) => fromMs > offsetMs) - 1];
+    return period !== undefined && (offsetMs < period[1] || period[1] === spanMs) ? period : undefined;
+  });
 }
 
 export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetMs: number): string {
