@@ -1,8 +1,15 @@
 import { formatDuration } from '../../lib/text/format.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
+import type { ClusterEvent } from '../health/overview.ts';
 import type { NodeFailure } from './failures.ts';
-import { type LeadershipPeriod, NOTICEABLE_GAP_MS, overlaps, type WriteInterruptions } from './interruptions.ts';
+import {
+  ELECTION_MS_MAX,
+  type LeadershipPeriod,
+  NOTICEABLE_GAP_MS,
+  overlaps,
+  type WriteInterruptions,
+} from './interruptions.ts';
 
 /** An interval without a leader or, if both fields are undefined, an interval in which the leader refused writes. */
 export interface ServiceGap extends TimeSpan {
@@ -61,15 +68,24 @@ function describeDurations(durationsMs: readonly number[]): string {
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
 }
 
-/** Describes a service gap that no node failure explains. */
-export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInterruptions): string {
+/** Describes a service gap that no node failure explains. `events` are newest first. */
+export function describeUnexplainedGap(
+  gap: ServiceGap,
+  interruptions: WriteInterruptions,
+  events: readonly ClusterEvent[],
+): string {
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const outcomeText = describeGapOutcome(gap, interruptions);
   if (previousLeader === undefined) return outcomeText;
   if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && toMs - fromMs < NOTICEABLE_GAP_MS)
     return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
-  const lossText = previousLeader.nextPhase === 'no-contact' ? 'lost its quorum' : 'stepped down';
-  return `${previousLeader.name} ${lossText}. ${outcomeText}`;
+  // Only the node itself knows why it stepped down.
+  const next = events.findLast(
+    ({ type, node, atMs, term }) =>
+      type === 'role' && node === previousLeader.name && atMs > previousLeader.fromMs && term !== previousLeader.term,
+  );
+  const isStepDown = next !== undefined && next.term === undefined && next.atMs - fromMs < ELECTION_MS_MAX;
+  return `${previousLeader.name} ${isStepDown ? next.message : 'lost its leadership'}. ${outcomeText}`;
 }
 
 function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions): string {

@@ -4,6 +4,7 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
+import { findUnobservedSpans } from './polls.ts';
 
 /** When writes were refused, and when their availability is unknown. At all other times, they were accepted. */
 export interface WriteInterruptions {
@@ -31,6 +32,7 @@ export function findWriteInterruptions(
   const leaderships = findLeadershipPeriods(lanes);
   // Ignore short unknown spans: every leader failure causes one, until the other nodes stop following the old leader.
   const unknownSpans = findUnknownSpans(overviews).filter(({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX);
+  const unreportedSpans = findUnobservedSpans(overviews).filter(({ isReported }) => !isReported);
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
@@ -42,12 +44,15 @@ export function findWriteInterruptions(
       .map(({ fromMs, toMs }) => ({ fromMs, toMs })),
   );
   return {
-    refusedSpans: mergeOverlapping([
-      ...leaderless,
-      ...leaderPauses,
-      ...findRefusedSpans(overviews, leaderships),
-    ]).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS),
-    unknownSpans: unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
+    refusedSpans: mergeOverlapping(
+      [...leaderless, ...leaderPauses, ...findRefusedSpans(overviews, leaderships)].filter(
+        (span) => !unreportedSpans.some((each) => overlaps(each, span)),
+      ),
+    ).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS),
+    unknownSpans: mergeOverlapping([
+      ...unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
+      ...unreportedSpans,
+    ]),
   };
 }
 

@@ -1,38 +1,168 @@
-import type { TimeSpan } from '../health/leaderships.ts';
-import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
-import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
+import { type Leadership, listLeaderships, type TimeSpan } from '../health/leaderships.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
+import { CONTACT_TIMEOUT_MS, isResponsivePhase, type Phase, type PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 import { isOutagePhase } from './failures.ts';
-import { findLeadershipPeriods } from './interruptions.ts';
+import { ELECTION_MS_MAX, findLeadershipPeriods } from './interruptions.ts';
+import { findUnobservedSpans, listAllEvents } from './polls.ts';
 
 /**
  * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
- * write throughput. Unlike the live timeline, this one uses later overviews to correct when each outage started.
+ * write throughput. Unlike the live timeline, this one uses later overviews to correct when each outage started,
+ * and adds the pauses and leaderships that the nodes reported afterwards.
  */
 export function buildRecordedTimeline(
   intervalMs: number,
-  overviews: readonly ClusterOverview[],
+  allOverviews: readonly ClusterOverview[],
 ): { readonly lanes: readonly Lane[]; readonly steps: readonly ThroughputStep[] } {
+  const unobservedSpans = findUnobservedSpans(allOverviews);
+  // A poll that was suspended halfway mixes old and new responses. Skip it if another one follows in time.
+  const isStale = ({ atMs }: ClusterOverview) =>
+    unobservedSpans.some(({ toMs }, i) => toMs === atMs && unobservedSpans[i + 1]?.fromMs !== atMs);
+  const overviews = allOverviews.filter((each, i, all) => i === all.length - 1 || !isStale(each));
+  // Events carry the time of the node's clock, so they fit the polls only if the clocks agree.
+  const doClocksDiffer = overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'));
+  const events = doClocksDiffer ? [] : listAllEvents(allOverviews);
+  const leaderships = listLeaderships({ atMs: overviews.at(-1)?.atMs ?? 0, events: omitLateStepDowns(events) });
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const recordingStartMs = overviews[0]?.atMs ?? 0;
   const endsAfterStart = ({ toMs }: TimeSpan) => toMs > recordingStartMs;
   const lanes = timeline.lanes.map((lane) => {
-    const periods = lane.periods
-      .filter(endsAfterStart)
+    const nodeEvents = events.filter(({ node }) => node === lane.name);
+    const findStart: FindStart = (period, previous) => {
+      if (period.phase !== 'no-contact') return findOutageStart(period, lane, overviews, nodeEvents);
+      if (previous?.phase === 'leader') return Math.max(findIsolationStart(period, lane, overviews), previous.fromMs);
+      if (previous?.phase !== 'down' && previous?.phase !== 'starting') return period.fromMs;
+      const restart = { fromMs: previous.fromMs, toMs: listSamples(period, lane, overviews)[0]?.atMs ?? period.fromMs };
+      return nodeEvents.find(({ type, atMs }) => type === 'started' && isWithin(atMs, restart))?.atMs ?? period.fromMs;
+    };
+    const polledPeriods = lane.periods
+      .filter((period) => endsAfterStart(period) || (period.phase === 'leader' && period.toMs === recordingStartMs))
       .map((period) => ({ ...period, fromMs: Math.max(recordingStartMs, period.fromMs) }));
-    const findStart: FindStart = (period, previous) =>
-      period.phase === 'no-contact' && previous?.phase === 'leader'
-        ? Math.max(findIsolationStart(period, lane, overviews), previous.fromMs)
-        : findOutageStart(period, lane, overviews);
-    return { ...lane, periods: moveStarts(joinPeriods(periods), findStart) };
+    let periods = moveStarts(joinPeriods(polledPeriods), findStart);
+    for (const leadership of leaderships)
+      if (leadership.node === lane.name) periods = addLeadership(periods, leadership, overviews, lane);
+    for (const event of nodeEvents) periods = addPause(periods, event);
+    for (const [i, leadership] of leaderships.entries())
+      if (leadership.node === lane.name)
+        periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], overviews, events);
+    for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
+    return { ...lane, periods };
   });
   return { lanes: alignContactLosses(lanes, overviews), steps: timeline.steps.filter(endsAfterStart) };
 }
 
+function isWithin(atMs: number, { fromMs, toMs }: TimeSpan): boolean {
+  return atMs > fromMs && atMs <= toMs;
+}
+
+/** Replaces whatever `periods` show during `span`. */
+function replaceSpan(
+  periods: readonly PhasePeriod[],
+  { fromMs, toMs }: TimeSpan,
+  replacement: readonly PhasePeriod[],
+): readonly PhasePeriod[] {
+  return joinPeriods([
+    ...periods.filter((each) => each.fromMs < fromMs).map((each) => ({ ...each, toMs: Math.min(each.toMs, fromMs) })),
+    ...replacement,
+    ...periods.filter((each) => each.toMs > toMs).map((each) => ({ ...each, fromMs: Math.max(each.fromMs, toMs) })),
+  ]);
+}
+
+/** A node measures its own pause exactly, while polls notice it late and miss a short one. */
+function addPause(periods: readonly PhasePeriod[], { atMs, pausedMs = 0 }: ClusterEvent): readonly PhasePeriod[] {
+  const fromMs = Math.max(atMs - pausedMs, periods[0]?.fromMs ?? atMs);
+  const pause: PhasePeriod = {
+    fromMs,
+    toMs: Math.min(atMs, periods.at(-1)?.toMs ?? atMs),
+    phase: 'paused',
+    term: null,
+  };
+  return pause.fromMs < pause.toMs ? replaceSpan(periods, pause, [pause]) : periods;
+}
+
+/** Adds the parts of a leadership that no poll saw, up to the node's next outage or a poll that contradicts them. */
+function addLeadership(
+  periods: readonly PhasePeriod[],
+  { term, ...reported }: Leadership,
+  overviews: readonly ClusterOverview[],
+  { id }: Lane,
+): readonly PhasePeriod[] {
+  const polled = periods.find((each) => each.phase === 'leader' && each.term === term);
+  const seenAtMs = Math.max(reported.fromMs, polled?.fromMs ?? 0);
+  if (!periods.some((each) => each.fromMs <= seenAtMs && seenAtMs < each.toMs)) return periods;
+  const earlierOutage = periods.findLast((each) => each.toMs <= seenAtMs && !isResponsivePhase(each.phase));
+  const fromMs = Math.max(reported.fromMs, earlierOutage?.toMs ?? periods[0]?.fromMs ?? 0);
+  const toMs = Math.min(
+    reported.toMs,
+    periods.find((each) => each.fromMs >= seenAtMs && isOutagePhase(each.phase))?.fromMs ?? reported.toMs,
+    overviews.find(({ atMs, leader }) => atMs > seenAtMs && leader !== id)?.atMs ?? reported.toMs,
+  );
+  const period: PhasePeriod = { fromMs, toMs, phase: 'leader', term };
+  return fromMs <= toMs ? replaceSpan(periods, period, [period]) : periods;
+}
+
+/** A former leader that steps down after its successor's election must not seem to end the successor's term. */
+function omitLateStepDowns(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
+  const roleEvents = events.filter(({ type }) => type === 'role' || type === 'started');
+  return roleEvents.filter(({ node, term }, i) => {
+    const previousOwn = roleEvents.find((each, j) => j > i && each.node === node);
+    const lastElection = roleEvents.find((each, j) => j > i && each.term !== undefined);
+    return term !== undefined || previousOwn?.term === undefined || previousOwn === lastElection;
+  });
+}
+
+/** How late a poll can date the start of an outage, because it waits for the slowest node. */
+const OUTAGE_LAG_MS_MAX = 500;
+
+/** Ends a leadership when its successor stopped hearing from it or, at the latest, was elected. */
+function endLeadership(
+  lane: Lane,
+  { term }: Leadership,
+  next: Leadership | undefined,
+  overviews: readonly ClusterOverview[],
+  events: readonly ClusterEvent[],
+): readonly PhasePeriod[] {
+  const { periods } = lane;
+  const position = periods.findLastIndex((each) => each.phase === 'leader' && each.term === term);
+  const [led, after] = [periods[position], periods[position + 1]];
+  if (led === undefined || after === undefined || next === undefined) return periods;
+  const replace = (period: PhasePeriod) => replaceSpan(periods, period, [period]);
+  const didSuccessorLoseContact = events.some(
+    ({ type, node, atMs, leaderlessMs = 0 }) =>
+      type === 'role' &&
+      node === next.node &&
+      node !== lane.name &&
+      atMs > led.fromMs &&
+      isWithin(next.fromMs, { fromMs: atMs, toMs: atMs + leaderlessMs }),
+  );
+  if (didSuccessorLoseContact && after.phase === 'follower') {
+    const lostAtMs = findIsolationStart({ fromMs: Math.min(next.fromMs, led.toMs), toMs: after.toMs }, lane, overviews);
+    // After it steps down, the node is a follower in name only, until it hears from the new leader.
+    const stepDown = events.findLast(
+      ({ type, node, atMs }) =>
+        type === 'role' &&
+        node === lane.name &&
+        isWithin(atMs, { fromMs: led.fromMs, toMs: next.fromMs + ELECTION_MS_MAX }),
+    );
+    const foundAtMs = stepDown === undefined ? 0 : stepDown.atMs + (stepDown.leaderlessMs ?? 0);
+    // One millisecond keeps even the shortest term in the lane.
+    const span = {
+      fromMs: Math.max(lostAtMs, led.fromMs + 1),
+      toMs: Math.max(next.fromMs, led.toMs, Math.min(foundAtMs, after.toMs)),
+    };
+    return replace({ ...span, phase: 'no-contact', term: null });
+  }
+  const excessMs = led.toMs - next.fromMs;
+  if (excessMs <= 0 || next.fromMs <= led.fromMs) return periods;
+  const phase = isOutagePhase(after.phase) && excessMs < OUTAGE_LAG_MS_MAX ? after.phase : 'follower';
+  return replace({ fromMs: next.fromMs, toMs: led.toMs, phase, term: null });
+}
+
 /**
- * Joins adjacent periods that are one outage: those that a gap between polls has split, and a brief unresponsive
+ * Joins adjacent periods that belong together: those that a gap between polls has split, and a brief unresponsive
  * (`silent`) period with the down or paused period that follows it.
  */
 function joinPeriods(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
@@ -40,9 +170,11 @@ function joinPeriods(periods: readonly PhasePeriod[]): readonly PhasePeriod[] {
   for (const period of periods) {
     const last = joined.at(-1);
     const isBriefSilence = last?.phase === 'silent' && last.toMs - last.fromMs < SILENCE_BEFORE_DOWN_MS;
-    const isSameOutage =
-      last?.phase === period.phase ? isOutagePhase(period.phase) : isBriefSilence && isDownOrPaused(period.phase);
-    if (last?.toMs === period.fromMs && isSameOutage) joined[joined.length - 1] = { ...period, fromMs: last.fromMs };
+    const isSame =
+      last?.phase === period.phase
+        ? period.phase !== 'leader' || period.term === last.term
+        : isBriefSilence && isDownOrPaused(period.phase);
+    if (last?.toMs === period.fromMs && isSame) joined[joined.length - 1] = { ...period, fromMs: last.fromMs };
     else joined.push(period);
   }
   return joined;
@@ -52,23 +184,39 @@ function isDownOrPaused(phase: Phase): boolean {
   return phase === 'down' || phase === 'paused';
 }
 
-/** Delays an outage's start to a leader's last contact with the node, but not past the outage's first poll. */
-function findOutageStart(period: PhasePeriod, lane: Lane, overviews: readonly ClusterOverview[]): number {
+/** Delays an outage's start to the node's election or a peer's last contact with it, but not past the first poll. */
+function findOutageStart(
+  period: PhasePeriod,
+  lane: Lane,
+  overviews: readonly ClusterOverview[],
+  nodeEvents: readonly ClusterEvent[],
+): number {
   if (!isDownOrPaused(period.phase) && period.phase !== 'silent') return period.fromMs;
   const samples = listSamples(period, lane, overviews).filter(({ node }) => node.state !== 'running');
-  return Math.min(samples[0]?.atMs ?? period.fromMs, Math.max(findLastHeardAtMs(samples) ?? 0, period.fromMs));
+  const firstPollAtMs = samples[0]?.atMs ?? period.fromMs;
+  const election = nodeEvents.find(({ term, atMs }) => term !== undefined && atMs <= firstPollAtMs);
+  const restart = nodeEvents.findLast(({ type, atMs }) => type === 'started' && atMs > period.fromMs);
+  const awaySinceMs = restart?.awayMs === undefined ? 0 : restart.atMs - restart.awayMs;
+  // If the node was away only after the first poll, the restart belongs to a later outage.
+  const knownAtMs = [findLastHeardAtMs(samples), election?.atMs, awaySinceMs <= firstPollAtMs ? awaySinceMs : 0];
+  return Math.min(firstPollAtMs, Math.max(period.fromMs, ...knownAtMs.map((atMs) => atMs ?? 0)));
 }
 
 /**
  * An isolated leader steps down only after its successor is elected, which would hide the time without writes. So its
- * leadership ends when the successor last heard from it, but not before the last poll that saw it accept writes.
+ * leadership ends when the successor last heard from it, but not before a poll saw a follower hear from it.
  */
-function findIsolationStart(period: PhasePeriod, lane: Lane, overviews: readonly ClusterOverview[]): number {
-  const lastHeardAtMs = findLastHeardAtMs(listSamples(period, lane, overviews)) ?? period.fromMs;
+function findIsolationStart(period: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): number {
+  // While the node still counts as the leader, its time since the last contact is 0.
+  const samples = listSamples(period, lane, overviews).filter(({ node }) => node.lastContactMs !== 0);
+  const lastHeardAtMs = findLastHeardAtMs(samples) ?? period.fromMs;
   const lastLed = overviews.findLast(
-    ({ atMs, leader, writes }) => atMs <= period.fromMs && leader === lane.id && writes === 'accepted',
+    ({ atMs, leader, writes }) =>
+      atMs <= (samples[0]?.atMs ?? period.fromMs) && leader === lane.id && writes !== 'refused',
   );
-  return Math.min(period.fromMs, Math.max(lastHeardAtMs, lastLed?.atMs ?? period.fromMs));
+  if (lastLed === undefined) return period.fromMs;
+  const contactsMs = lastLed.nodes.flatMap(({ id, lastContactMs }) => (id === lane.id ? [] : (lastContactMs ?? [])));
+  return Math.min(period.fromMs, Math.max(lastHeardAtMs, lastLed.atMs - Math.min(CONTACT_TIMEOUT_MS, ...contactsMs)));
 }
 
 /**
@@ -80,7 +228,7 @@ function alignContactLosses(lanes: readonly Lane[], overviews: readonly ClusterO
   const findStart: FindStart = ({ phase, fromMs, toMs }, previous) => {
     if (phase !== 'no-contact' || previous?.phase !== 'follower') return fromMs;
     const poll = overviews.find((each, i) => overviews[i - 1]?.atMs === fromMs && each.leader === null);
-    const ended = poll && leaderships.find((each) => each.toMs > fromMs && each.toMs <= Math.min(poll.atMs, toMs));
+    const ended = poll && leaderships.findLast((each) => each.toMs > fromMs && each.toMs <= Math.min(poll.atMs, toMs));
     return ended?.toMs ?? fromMs;
   };
   return lanes.map((lane) => ({ ...lane, periods: moveStarts(lane.periods, findStart) }));
@@ -104,10 +252,10 @@ interface Sample {
 }
 
 /** Lists what each poll during a period saw of a lane's node. */
-function listSamples({ fromMs, toMs }: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): readonly Sample[] {
+function listSamples(period: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): readonly Sample[] {
   return overviews.flatMap((overview) => {
     const { atMs } = overview;
-    const node = atMs > fromMs && atMs <= toMs ? findLaneNode(overview, lane) : undefined;
+    const node = isWithin(atMs, period) ? findLaneNode(overview, lane) : undefined;
     return node === undefined ? [] : [{ atMs, node }];
   });
 }

@@ -9,7 +9,7 @@ import { mergeBusyMachines } from '../health/busy-machines.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
-import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
 import {
@@ -27,16 +27,13 @@ import {
   overlaps,
   type WriteInterruptions,
 } from './interruptions.ts';
+import { findUnobservedSpans, listAllEvents, type UnobservedSpan } from './polls.ts';
+import { NO_MORE_FAULTS } from './with-faults.ts';
 
 export interface NarrativeEvent {
   /** The Unix time of the event. */
   readonly atMs: number;
   readonly text: string;
-}
-
-interface SortableEvent extends NarrativeEvent {
-  /** Whether the event is a fault that a test injected. */
-  readonly isFault?: boolean;
 }
 
 /** Returns the events of a recording in chronological order. The lanes must start at the first overview. */
@@ -48,33 +45,54 @@ export function buildNarrative(
   if (first === undefined || last === undefined) return [];
   const leaderships = findLeadershipPeriods(lanes);
   const interruptions = findWriteInterruptions(lanes, overviews);
-  const gaps = findServiceGaps(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs });
+  const unobservedSpans = findUnobservedSpans(overviews);
+  const gaps = findServiceGaps(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs }).filter(
+    (gap) => !unobservedSpans.some((span) => !span.isReported && overlaps(span, gap)),
+  );
+  const clusterEvents = listAllEvents(overviews).filter(({ atMs }) => atMs > first.atMs);
+  const faults = clusterEvents.filter(({ type }) => type === 'fault');
   const unexplainedGaps = new Set(gaps);
-  const failureEvents = findNodeFailures(lanes, overviews, leaderships).map((failure): SortableEvent => {
+  const failureEvents = findNodeFailures(lanes, overviews, leaderships).map((failure): NarrativeEvent => {
     const gap = gaps.find((each) => unexplainedGaps.has(each) && didCauseGap(failure, each, lanes.length));
     if (gap !== undefined) unexplainedGaps.delete(gap);
-    return { atMs: failure.fromMs, text: describeNodeFailure(failure, gap, interruptions, last.atMs) };
+    return {
+      atMs: findListingTime(failure, faults),
+      text: describeNodeFailure(failure, gap, interruptions, last.atMs),
+    };
   });
-  const events: readonly SortableEvent[] = [
-    // Failures come first, so that at equal times the cause sorts before its effect.
+  const events: readonly NarrativeEvent[] = [
+    // Faults and failures come first, so that at equal times the cause sorts before its effect.
+    ...faults.map(({ atMs, message }) => ({
+      atMs,
+      text: message === NO_MORE_FAULTS ? 'Fault injection ends.' : `Fault: ${message}.`,
+    })),
+    ...unobservedSpans.map(describeUnobservedSpan),
     ...failureEvents,
-    ...[...unexplainedGaps].map((gap) => ({ atMs: gap.fromMs, text: describeUnexplainedGap(gap, interruptions) })),
+    ...[...unexplainedGaps].map((gap) => ({
+      atMs: gap.fromMs,
+      text: describeUnexplainedGap(gap, interruptions, clusterEvents),
+    })),
     ...interruptions.unknownSpans.map(describeUnknownSpan),
-    ...collectClusterEvents(overviews),
+    ...collectClusterEvents(clusterEvents),
     ...collectLastingProblems(overviews),
   ];
   return [
     describeStart(first),
-    ...events.toSorted((a, b) => getSortTime(a) - getSortTime(b)).map(({ atMs, text }) => ({ atMs, text })),
+    ...events.toSorted((a, b) => a.atMs - b.atMs).map(({ atMs, text }) => ({ atMs, text })),
     ...(last === first ? [] : [describeEnd(last)]),
   ];
 }
 
-/** Injected faults sort this much earlier: a node may be seen to fail before the test reports the fault. */
-const FAULT_REPORT_LAG_MS = 500;
+/** A failure is dated to the last contact with the node, which can be this long before the fault that caused it. */
+const FAULT_LAG_MS_MAX = 500;
 
-function getSortTime({ atMs, isFault }: SortableEvent): number {
-  return isFault === true ? atMs - FAULT_REPORT_LAG_MS : atMs;
+/** Returns the start of a failure, or the time of the nearest fault if that follows shortly. */
+function findListingTime(
+  { fromMs, toMs = Number.POSITIVE_INFINITY }: NodeFailure,
+  faults: readonly ClusterEvent[],
+): number {
+  const [lagMs = 0] = faults.map(({ atMs }) => atMs - fromMs).sort((a, b) => Math.abs(a) - Math.abs(b));
+  return lagMs > 0 && lagMs < Math.min(FAULT_LAG_MS_MAX, toMs - fromMs) ? fromMs + lagMs : fromMs;
 }
 
 /** Returns the periods without a leader, plus those in which writes were refused although the leader stayed. */
@@ -98,14 +116,15 @@ function findServiceGaps(
   ];
 }
 
-/** A failure explains a gap that starts at about the same time, if the leader or at least half of the nodes failed. */
+/** A failure explains a gap that starts during it or just before, if the leader or at least half of the nodes failed. */
 function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): boolean {
   const { fromMs, toMs, previousLeader, nextLeader } = gap;
   const { names } = failure;
   const isFirstElection = previousLeader === undefined && nextLeader !== undefined;
   // Recovered nodes elect a leader quickly. If the gap lasts longer than that, it has another cause too.
   const outlastsFailure = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
-  if (isFirstElection || outlastsFailure) return false;
+  const isConcurrent = failure.fromMs <= Math.max(fromMs, toMs) && fromMs <= (failure.toMs ?? fromMs);
+  if (isFirstElection || outlastsFailure || !isConcurrent) return false;
   const didLeaderFail = previousLeader !== undefined && names.includes(previousLeader.name);
   return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (didLeaderFail || 2 * names.length >= nodeCount);
 }
@@ -153,26 +172,29 @@ function describeOutages(overview: ClusterOverview): readonly string[] {
   });
 }
 
-function describeUnknownSpan({ fromMs, toMs }: TimeSpan): SortableEvent {
+function describeUnknownSpan({ fromMs, toMs }: TimeSpan): NarrativeEvent {
   return {
     atMs: fromMs,
     text: `For ${formatPreciseDuration(toMs - fromMs)}, it is unknown whether writes were possible.`,
   };
 }
 
-function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
-  const [first] = overviews;
-  const eventsByKey = new Map<string, SortableEvent>();
-  for (const { events } of overviews)
-    for (const { atMs, type, node, message, index } of events) {
-      if (atMs <= (first?.atMs ?? 0)) continue;
-      // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
-      if (type === 'configuration')
-        eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
-      if (type === 'fault') eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
-      if (type === 'other' || type === 'healed')
-        eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
-    }
+function describeUnobservedSpan({ fromMs, toMs, isReported }: UnobservedSpan): NarrativeEvent {
+  const sourceText = isReported ? ' The page shows what the nodes later reported about this time.' : '';
+  return { atMs: fromMs, text: `Nothing was recorded for ${formatPreciseDuration(toMs - fromMs)}.${sourceText}` };
+}
+
+/** `events` are newest first. */
+function collectClusterEvents(events: readonly ClusterEvent[]): readonly NarrativeEvent[] {
+  const eventsByKey = new Map<string, NarrativeEvent>();
+  for (const event of events.toReversed()) {
+    const { atMs, type, node, message, index } = event;
+    // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
+    if (type === 'configuration')
+      eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
+    if (type === 'other' || type === 'healed')
+      eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
+  }
   return [...eventsByKey.values()];
 }
 
@@ -192,8 +214,8 @@ const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
 const PROBLEM_DURATION_MS_MIN = 3_000;
 
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
-function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
-  const eventsByKey = new Map<string, SortableEvent & { readonly lastSeenAtMs: number }>();
+function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly NarrativeEvent[] {
+  const eventsByKey = new Map<string, NarrativeEvent & { readonly lastSeenAtMs: number }>();
   for (const overview of overviews)
     for (const { code, nodes, message } of mergeBusyMachines(overview)) {
       const { atMs } = overview;
@@ -215,6 +237,8 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
     );
   if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were impossible.');
   sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
+  const unobservedMs = sum(findUnobservedSpans(overviews).map(getDurationMs));
+  if (unobservedMs > 0) sentences.push(`Nothing was recorded for ${formatPreciseDuration(unobservedMs)} of that time.`);
   return sentences.join(' ');
 }
 

@@ -6,6 +6,7 @@ import { readLineBatches } from '../../lib/text/lines.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
+import { computeMedianIntervalMs } from './polls.ts';
 
 /** A recorded series of overviews, one for each poll of the cluster. It has at least one. */
 export interface Recording {
@@ -71,11 +72,9 @@ function createNotRecordingError(path: string): RaftError {
 
 /** Infers a header for the output of `raft top --json`, which has none. */
 function inferHeader(overviews: readonly ClusterOverview[]): RecordingHeader {
-  const intervals = overviews.slice(1).map(({ atMs }, i) => atMs - (overviews[i]?.atMs ?? atMs));
-  const medianMs = intervals.toSorted((a, b) => a - b)[Math.floor(intervals.length / 2)] ?? 0;
   const [first] = overviews;
   return {
-    intervalMs: Math.max(medianMs, 1),
+    intervalMs: Math.max(computeMedianIntervalMs(overviews), 1),
     version: first?.nodes.find(({ version }) => version !== null)?.version ?? 'unknown',
     utcOffsetMinutes: getLocalZone().getOffsetMs(first?.atMs ?? 0) / 60_000,
   };

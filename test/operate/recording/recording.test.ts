@@ -213,9 +213,30 @@ describe('the story of a recording', () => {
     const { lanes } = buildRecordedTimeline(1_000, overviews);
 
     expect(buildHeadline(lanes, overviews)).toMatch(/^Writes were impossible for 7\.0 s\. The leader did not change/);
-    expect(buildNarrative(lanes, overviews)[1]?.text).toBe(
+    expect(buildNarrative(lanes, overviews)[2]?.text).toBe(
       'node1, node2 and node3 were paused for 7.0 s. Writes were impossible for 7.0 s.',
     );
+  });
+
+  it('claims nothing about a time without polls in which all nodes restarted', () => {
+    const events = ['node1', 'node2', 'node3'].map(
+      (node) => ({ atMs: START_MS + 15_000, node, type: 'started', message: 'started' }) as const,
+    );
+    const afterRestart = (at: number): ClusterOverview => {
+      const overview = second(at);
+      return { ...overview, events, nodes: overview.nodes.map((node) => ({ ...node, term: 9 })) };
+    };
+
+    const page = buildPageData(HEADER, [second(0), second(1), second(2), ...[20, 21, 22].map(afterRestart)]);
+
+    expect([page.refused, page.unknown]).toEqual([[], [[2_000, 20_000]]]);
+    expect(page.lanes.flatMap(({ periods }) => periods.filter(([from, to]) => from < 20_000 && to > 2_000))).toEqual(
+      [],
+    );
+    expect(page.moments.slice(1, -1).map(({ text }) => text)).toEqual([
+      'Nothing was recorded for 18 s.',
+      'For 18 s, it is unknown whether writes were possible.',
+    ]);
   });
 
   it('begins with whether people could write', () => {
@@ -238,12 +259,22 @@ describe('the story of a recording', () => {
   });
 });
 
+async function readFixture(name: string) {
+  const path = join(temporaryDirectory(), 'recording');
+  const fixture = join(import.meta.dirname, `../../fixtures/recording/${name}.ndjson.gz`);
+  writeFileSync(path, gunzipSync(readFileSync(fixture)));
+  return readRecording(path);
+}
+
+async function buildFixturePage(name: string) {
+  const { header, overviews } = await readFixture(name);
+  const page = buildPageData(header, overviews);
+  return { ...page, story: page.moments.map(({ text }) => text) };
+}
+
 describe('a real recording of a killed, a paused and an isolated leader', () => {
   async function readThreeFaults() {
-    const path = join(temporaryDirectory(), 'recording');
-    const fixture = join(import.meta.dirname, '../../fixtures/recording/three-faults.ndjson.gz');
-    writeFileSync(path, gunzipSync(readFileSync(fixture)));
-    const { header, overviews } = await readRecording(path);
+    const { header, overviews } = await readFixture('three-faults');
     return { overviews, ...buildRecordedTimeline(header.intervalMs, overviews) };
   }
 
@@ -261,5 +292,74 @@ describe('a real recording of a killed, a paused and an isolated leader', () => 
       lanes.find((lane) => lane.name === name)?.periods.find((period) => period.phase === phase)?.fromMs ?? Number.NaN;
 
     expect(findStartMs('node2', 'no-contact') - findStartMs('node3', 'down')).toBe(0);
+  });
+});
+
+describe('a real recording of raft chaos', () => {
+  it('blames each gap on the failure of its own leader, even one that no poll saw', async () => {
+    const { story } = await buildFixturePage('chaos-short-terms');
+
+    expect(story.slice(story.indexOf('node3 became a voter.') + 1, -1)).toEqual([
+      'node1 took over from node2. Writes were still possible.',
+      'Fault: node1 is killed.',
+      'node1 (the leader) was down for 2.6 s. Writes were impossible for 0.5 s, until node3 took over.',
+      'node2 took over from node3. Writes were still possible.',
+      'Fault: node2 is paused.',
+      'node2 (the leader) was paused for 1.7 s. Writes were impossible for 0.4 s, until node1 took over.',
+      'Fault: node3 is cut off.',
+      'node3 was cut off from the other 2 nodes for 1.1 s. The others still accepted writes.',
+      'Fault injection ends.',
+    ]);
+  });
+
+  it('counts the time without writes before a leader notices that it is cut off', async () => {
+    const { story } = await buildFixturePage('chaos-partitions');
+    const findEffect = (fault: string) => story[story.indexOf(`Fault: ${fault}.`) + 1];
+
+    expect(findEffect('node3 is cut off')).toBe(
+      'node3 (the leader) was cut off from the other 2 nodes for 2.7 s. Writes were impossible for 0.3 s, until node1 took over.',
+    );
+    expect(findEffect('node3 can only receive')).toBe(
+      'node3 stepped down: another node is in a newer term. Writes were impossible for 0.4 s, until node2 took over.',
+    );
+  });
+
+  it.for([
+    ['chaos-short-terms', 5, 14],
+    ['chaos-partitions', 14, 24],
+  ] as const)('%s runs forward in time, through terms %i to %i', async ([name, firstTerm, lastTerm]) => {
+    const { moments, lanes } = await buildFixturePage(name);
+
+    const times = moments.map(({ atMs }) => atMs);
+    const led = lanes
+      .flatMap(({ periods }) => periods.filter((each) => each[2] === 'leader'))
+      .sort((a, b) => a[0] - b[0]);
+
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
+    expect(led.map((each) => each[3])).toEqual(
+      Array.from({ length: lastTerm - firstTerm + 1 }, (_, i) => firstTerm + i),
+    );
+    expect(led.filter(([fromMs], i) => fromMs < (led[i - 1]?.[1] ?? 0))).toEqual([]);
+  });
+});
+
+it('mentions that the recorder was suspended, and takes a pause from the report of the node', async () => {
+  const { headline, story, lanes } = await buildFixturePage('suspended');
+
+  expect(headline).toMatch(/ in 24 s\. Nothing was recorded for 14 s of that time\.$/);
+  expect(story.slice(1, -1)).toEqual([
+    'node2 was paused for 2.5 s. Writes were still possible.',
+    'Nothing was recorded for 14 s. The page shows what the nodes later reported about this time.',
+  ]);
+  expect(lanes[1]?.periods.map((each) => each[2])).toEqual(['follower', 'paused', 'follower']);
+});
+
+describe('a real recording of membership changes', () => {
+  it('gives a pause the length that the node measured', async () => {
+    const { lanes } = await buildFixturePage('remove-and-heal');
+
+    const pauses = lanes[2]?.periods.filter((each) => each[2] === 'paused');
+
+    expect(pauses?.map(([fromMs, toMs]) => toMs - fromMs)).toEqual([13_343]);
   });
 });

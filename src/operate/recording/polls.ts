@@ -1,0 +1,57 @@
+// Answers questions about the polls of a recording as a whole: when they are missing, and what they reported.
+
+import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
+import { getNodeLabel } from '../health/describe-overview.ts';
+import type { TimeSpan } from '../health/leaderships.ts';
+import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
+
+/** A time without polls, for example because the recorder was suspended. */
+export interface UnobservedSpan extends TimeSpan {
+  /** Whether the nodes' later reports show who led during this time. */
+  readonly isReported: boolean;
+}
+
+/** How much nodes that do not respond can delay a poll. */
+const POLL_DELAY_MS_MAX = 2_000;
+
+export function computeMedianIntervalMs(overviews: readonly ClusterOverview[]): number {
+  const intervals = overviews.slice(1).map(({ atMs }, i) => atMs - (overviews[i]?.atMs ?? atMs));
+  return intervals.toSorted((a, b) => a - b)[Math.floor(intervals.length / 2)] ?? 0;
+}
+
+export function findUnobservedSpans(overviews: readonly ClusterOverview[]): readonly UnobservedSpan[] {
+  const intervalMsMax = 2 * computeMedianIntervalMs(overviews) + POLL_DELAY_MS_MAX;
+  return overviews.flatMap((before, i) => {
+    const after = overviews[i + 1];
+    if (after === undefined || after.atMs - before.atMs <= intervalMsMax) return [];
+    // The first poll afterwards may have started before, so the second one counts too.
+    const isReported = overviews.slice(i + 1, i + 3).some((each) => reportsTimeSince(before, each));
+    return [{ fromMs: before.atMs, toMs: after.atMs, isReported }];
+  });
+}
+
+/** The time is known if the term did not change, or if a node that ran throughout lists all its events. */
+function reportsTimeSince(before: ClusterOverview, after: ClusterOverview): boolean {
+  const findLeaderTerm = ({ nodes, leader }: ClusterOverview) => nodes.find(({ id }) => id && id === leader)?.term;
+  if (findLeaderTerm(before) != null && findLeaderTerm(before) === findLeaderTerm(after)) return true;
+  const events = after.events.filter(({ atMs }) => atMs > before.atMs);
+  if (after.system !== undefined || events.length >= OVERVIEW_EVENTS_MAX) return false;
+  const restartedNames = events.flatMap(({ type, node }) => (type === 'started' ? [node] : []));
+  return after.nodes.some(
+    (node) =>
+      node.state === 'running' &&
+      (node.answeredAtMs ?? 0) > before.atMs &&
+      !restartedNames.includes(getNodeLabel(node)),
+  );
+}
+
+/** Returns the events of all polls, newest first, each as it was last reported. */
+export function listAllEvents(overviews: readonly ClusterOverview[]): readonly ClusterEvent[] {
+  const eventsByKey = new Map<string, ClusterEvent>();
+  for (const event of overviews.flatMap(({ events }) => events)) {
+    // Keep the first time: if a simulated clock jumps, the node's earlier events move with it.
+    const key = event.pausedMs === undefined ? getEventKey(event) : `${event.node} ${event.pausedMs}`;
+    eventsByKey.set(key, { ...event, atMs: eventsByKey.get(key)?.atMs ?? event.atMs });
+  }
+  return [...eventsByKey.values()].sort((a, b) => b.atMs - a.atMs);
+}
