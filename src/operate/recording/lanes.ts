@@ -5,7 +5,7 @@ import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 import { isOutagePhase } from './failures.ts';
 import { ELECTION_MS_MAX, findLeadershipPeriods } from './interruptions.ts';
-import { findUnobservedSpans, listAllEvents } from './polls.ts';
+import { findUnobservedSpans, listAllEvents, omitRemovedNodes } from './polls.ts';
 
 /**
  * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
@@ -20,7 +20,7 @@ export function buildRecordedTimeline(
   // A poll that was suspended halfway mixes old and new responses. Skip it if another one follows in time.
   const isStale = ({ atMs }: ClusterOverview) =>
     unobservedSpans.some(({ toMs }, i) => toMs === atMs && unobservedSpans[i + 1]?.fromMs !== atMs);
-  const overviews = allOverviews.filter((each, i, all) => i === all.length - 1 || !isStale(each));
+  const overviews = omitRemovedNodes(allOverviews).filter((each, i, all) => i === all.length - 1 || !isStale(each));
   // Events carry the time of the node's clock, so they fit the polls only if the clocks agree.
   const doClocksDiffer = overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'));
   const events = doClocksDiffer ? [] : listAllEvents(allOverviews);

@@ -27,7 +27,7 @@ import {
   overlaps,
   type WriteInterruptions,
 } from './interruptions.ts';
-import { findUnobservedSpans, listAllEvents, type UnobservedSpan } from './polls.ts';
+import { findUnobservedSpans, listAllEvents, omitRemovedNodes, type UnobservedSpan } from './polls.ts';
 import { NO_MORE_FAULTS } from './with-faults.ts';
 
 export interface NarrativeEvent {
@@ -39,8 +39,9 @@ export interface NarrativeEvent {
 /** Returns the events of a recording in chronological order. The lanes must start at the first overview. */
 export function buildNarrative(
   lanes: readonly Lane[],
-  overviews: readonly ClusterOverview[],
+  allOverviews: readonly ClusterOverview[],
 ): readonly NarrativeEvent[] {
+  const overviews = omitRemovedNodes(allOverviews);
   const [first, last] = [overviews[0], overviews.at(-1)];
   if (first === undefined || last === undefined) return [];
   const leaderships = findLeadershipPeriods(lanes);

@@ -55,3 +55,16 @@ export function listAllEvents(overviews: readonly ClusterOverview[]): readonly C
   }
   return [...eventsByKey.values()].sort((a, b) => b.atMs - a.atMs);
 }
+
+/** Drops nodes while they are not members, so that a removed node that exits does not count as a failure. */
+export function omitRemovedNodes(overviews: readonly ClusterOverview[]): readonly ClusterOverview[] {
+  const removedUrls = new Set<string>();
+  return overviews.map((overview) => {
+    const { nodes, leader } = overview;
+    // `part` is null while no node responds, which changes nothing. A node that starts is about to rejoin.
+    for (const { url, id, part, state } of nodes)
+      if (part === 'removed' && state !== 'starting' && (id === null || id !== leader)) removedUrls.add(url);
+      else if (part !== null) removedUrls.delete(url);
+    return { ...overview, nodes: nodes.filter(({ url }) => !removedUrls.has(url)) };
+  });
+}

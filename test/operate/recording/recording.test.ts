@@ -355,6 +355,13 @@ it('mentions that the recorder was suspended, and takes a pause from the report 
 });
 
 describe('a real recording of membership changes', () => {
+  it('does not count a removed node as down', async () => {
+    const { story, lanes } = await buildFixturePage('remove-and-heal');
+
+    expect(story.findLast((text) => text.includes('node2'))).toBe('node2 was removed.');
+    expect(lanes[1]?.periods.map((each) => each[2])).toEqual(['follower']);
+  });
+
   it('gives a pause the length that the node measured', async () => {
     const { lanes } = await buildFixturePage('remove-and-heal');
 
