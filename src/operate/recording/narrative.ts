@@ -190,6 +190,7 @@ function collectClusterEvents(events: readonly ClusterEvent[]): readonly Narrati
   const eventsByKey = new Map<string, NarrativeEvent>();
   for (const event of events.toReversed()) {
     const { atMs, type, node, message, index } = event;
+    if (index !== undefined && isRejoinStep(event, events)) continue;
     // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
     if (type === 'configuration')
       eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
@@ -197,6 +198,22 @@ function collectClusterEvents(events: readonly ClusterEvent[]): readonly Narrati
       eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
   }
   return [...eventsByKey.values()];
+}
+
+/** Membership changes of a node that are this close to its `healed` event are part of rejoining. */
+const REJOIN_MS_MAX = 5_000;
+
+/** A damaged node is removed and added again in several steps. Only the last one, its new role, is worth a line. */
+function isRejoinStep(change: ClusterEvent, events: readonly ClusterEvent[]): boolean {
+  const healed = events.find((each) => each.type === 'healed' && isNear(each, change));
+  if (healed === undefined) return false;
+  return (
+    change.atMs < healed.atMs || change !== events.find((each) => each.index !== undefined && isNear(each, healed))
+  );
+}
+
+function isNear(a: ClusterEvent, b: ClusterEvent): boolean {
+  return a.node === b.node && Math.abs(a.atMs - b.atMs) < REJOIN_MS_MAX;
 }
 
 const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([

@@ -362,6 +362,16 @@ describe('a real recording of membership changes', () => {
     expect(lanes[1]?.periods.map((each) => each[2])).toEqual(['follower']);
   });
 
+  it('tells why a damaged node rejoined, without the steps', async () => {
+    const { story } = await buildFixturePage('remove-and-heal');
+
+    expect(story.slice(-4, -1)).toEqual([
+      expect.stringMatching(/^node3 \(the leader\) was down/),
+      expect.stringMatching(/^node3 found damaged data and rejoined/),
+      'node3 became a voter.',
+    ]);
+  });
+
   it('gives a pause the length that the node measured', async () => {
     const { lanes } = await buildFixturePage('remove-and-heal');
 
