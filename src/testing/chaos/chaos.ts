@@ -8,6 +8,7 @@ import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { NO_MORE_FAULTS } from '../../operate/recording/with-faults.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { systemClock } from '../../raft/clock.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
@@ -196,7 +197,7 @@ export class ChaosRun {
   /** Undoes all faults and waits for the nodes to agree on a leader. Returns the error if recovery fails. */
   async #recover(originalMembers: Membership): Promise<RaftError | undefined> {
     const { cluster, actions, log } = this.#options;
-    log('no more faults');
+    log(NO_MORE_FAULTS);
     const repairs = [
       () => actions.setNetwork(NO_LINK_FAULTS),
       () => actions.resume(cluster.nodes),

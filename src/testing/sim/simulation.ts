@@ -7,6 +7,7 @@ import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { WATCH_IDLE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
+import { NO_MORE_FAULTS } from '../../operate/recording/with-faults.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { WatchNews } from '../../raft/service.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
@@ -377,7 +378,7 @@ class Simulation implements LivenessContext {
     if (this.#violation !== undefined) return;
     const { lastApplied } = this.#checks;
     this.#phase = 'recovery';
-    this.#log('no more faults');
+    this.#log(NO_MORE_FAULTS);
     this.#injector.heal();
     if (this.#machine !== undefined)
       this.#injector.restart(requirePresent(this.operator.activeNodes[0], 'a member'), 'kill');
