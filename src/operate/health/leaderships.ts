@@ -1,4 +1,4 @@
-import type { ClusterOverview } from './overview.ts';
+import type { ClusterEvent, ClusterOverview } from './overview.ts';
 
 /** An interval between two Unix times, in milliseconds. */
 export interface TimeSpan {
@@ -19,7 +19,9 @@ export interface Leadership extends TimeSpan {
  */
 export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
   // A `role` event with a term is an election. Without one, the node stepped down or lost contact with its leader.
-  const roleEvents = events.filter(({ type }) => type === 'role').toReversed();
+  const roleEvents = omitLateStepDowns(events)
+    .filter(({ type }) => type === 'role')
+    .toReversed();
   return roleEvents.flatMap(({ node, term, atMs: fromMs }, i): readonly Leadership[] => {
     if (term === undefined) return [];
     const laterEvents = roleEvents.slice(i + 1);
@@ -28,5 +30,15 @@ export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' |
       (event) => event.term !== undefined || event.node === node || successor === undefined || event.node === successor,
     );
     return [{ node, term, fromMs, toMs: endEvent?.atMs ?? atMs }];
+  });
+}
+
+/** A former leader that steps down after its successor's election must not seem to end the successor's term. */
+function omitLateStepDowns(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
+  const roleEvents = events.filter(({ type }) => type === 'role' || type === 'started');
+  return roleEvents.filter(({ node, term }, i) => {
+    const previousOwn = roleEvents.find((each, j) => j > i && each.node === node);
+    const lastElection = roleEvents.find((each, j) => j > i && each.term !== undefined);
+    return term !== undefined || previousOwn?.term === undefined || previousOwn === lastElection;
   });
 }

@@ -24,7 +24,7 @@ export function buildRecordedTimeline(
   // Events carry the time of the node's clock, so they fit the polls only if the clocks agree.
   const doClocksDiffer = overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'));
   const events = doClocksDiffer ? [] : listAllEvents(allOverviews);
-  const leaderships = listLeaderships({ atMs: overviews.at(-1)?.atMs ?? 0, events: omitLateStepDowns(events) });
+  const leaderships = listLeaderships({ atMs: overviews.at(-1)?.atMs ?? 0, events });
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const recordingStartMs = overviews[0]?.atMs ?? 0;
@@ -102,16 +102,6 @@ function addLeadership(
   );
   const period: PhasePeriod = { fromMs, toMs, phase: 'leader', term };
   return fromMs <= toMs ? replaceSpan(periods, period, [period]) : periods;
-}
-
-/** A former leader that steps down after its successor's election must not seem to end the successor's term. */
-function omitLateStepDowns(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
-  const roleEvents = events.filter(({ type }) => type === 'role' || type === 'started');
-  return roleEvents.filter(({ node, term }, i) => {
-    const previousOwn = roleEvents.find((each, j) => j > i && each.node === node);
-    const lastElection = roleEvents.find((each, j) => j > i && each.term !== undefined);
-    return term !== undefined || previousOwn?.term === undefined || previousOwn === lastElection;
-  });
 }
 
 /** How late a poll can date the start of an outage, because it waits for the slowest node. */

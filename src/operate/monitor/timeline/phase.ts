@@ -17,7 +17,7 @@ export interface PhasePeriod extends TimeSpan {
 /** A follower counts as `no-contact` if the leader has not heard from it for this long, which is many heartbeats. */
 export const CONTACT_TIMEOUT_MS = 2_000;
 
-export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOverview, 'leader'>): Phase {
+export function classifyPhase(node: NodeOverview, { leader, nodes }: Pick<ClusterOverview, 'leader' | 'nodes'>): Phase {
   switch (node.state) {
     case 'stopped':
       return 'down';
@@ -30,12 +30,14 @@ export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOvervi
       return 'silent';
     case 'running':
       if (leader === null) return 'no-contact';
-      return node.id === leader ? 'leader' : isFollowing(node) ? 'follower' : 'no-contact';
+      if (node.id === leader) return 'leader';
+      return isFollowing(node, nodes.find(({ id }) => id === leader)?.term ?? 0) ? 'follower' : 'no-contact';
   }
 }
 
-function isFollowing({ role, lastContactMs }: NodeOverview): boolean {
-  return role === 'follower' && (lastContactMs ?? 0) < CONTACT_TIMEOUT_MS;
+/** An isolated leader that has stepped down is a follower in its old term. */
+function isFollowing({ role, term, lastContactMs }: NodeOverview, leaderTerm: number): boolean {
+  return role === 'follower' && (term ?? leaderTerm) >= leaderTerm && (lastContactMs ?? 0) < CONTACT_TIMEOUT_MS;
 }
 
 export function isResponsivePhase(phase: Phase): boolean {

@@ -130,3 +130,7 @@ it('puts the plain-text lanes of a young cluster beside their names', () => {
   const young = { ...HEALTHY, leaderForMs: 20_000, events: [], history: { writesPerSecond: [], commitP99Ms: [] } };
   expect(formatTopText(young, { columns: 100 })).toMatch(/^ {2}node1 {13,14}■{20,21}$/m);
 });
+
+it('does not draw a node in an old term as following the leader', () => {
+  expect(frameOf(withNode3({ term: 2 }), 80, 24).join('\n')).toContain('~ no contact');
+});
