@@ -21,8 +21,6 @@ interface OclifError extends Error {
 /** A generic suggestion, which `addUsageSuggestions` later replaces with the usage line of the failed command. */
 export const HELP_SUGGESTION = 'Add --help for usage.';
 
-export const MISSING_ARGUMENT_MESSAGE = 'An argument is missing';
-
 export function toFailure(error: unknown): Failure {
   if (error instanceof RaftError) {
     return {
@@ -84,7 +82,7 @@ function rewordOclifMessage(message: string): string {
       .replace(/\nSee more help with --help$/, '')
       .replace(/^The following errors? occurred:\s*/, '')
       // Drop oclif's list of arguments: the usage line in the suggestions names them.
-      .replace(/^Missing 1 required arg:.*$/s, MISSING_ARGUMENT_MESSAGE)
+      .replace(/^Missing 1 required arg:.*$/s, 'An argument is missing')
       .replace(/^Missing (\d+) required args:.*$/s, '$1 arguments are missing')
       .replace(/^Nonexistent flags?: /, 'Unknown flag: ')
       .replace(/^Expected (--[\w-]+)=(.*) to be one of: (.*)$/s, '$1 must be one of $3, not "$2"')

@@ -4,13 +4,11 @@ import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { parseClusterFlags } from '../../cli/cluster/cluster-flags.ts';
-import { MISSING_ARGUMENT_MESSAGE, toFailure } from '../../cli/failure.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findLocalCluster, findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
+import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
@@ -26,7 +24,6 @@ import { createLogProgress, type OnProgress } from '../../inspect/source/progres
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { createUsageError, getExitCode, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 
@@ -64,7 +61,7 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(LogRepair).catch((error: unknown) => this.#explainMissingLog(error));
+    const { args, flags } = await this.parse(LogRepair);
     if (args.log === STDIO_PATH || (await getReadablePath(args.log)) !== args.log)
       throw createUsageError('A log from standard input or an archive cannot be repaired.', [
         'Save it to a file first: raft log repair FILE',
@@ -79,16 +76,6 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
     }
     if (flags.apply) await this.#applyRepair(damagedLog.location, donorLog);
     else await this.#printPlan(await buildRepairPlan(damagedLog.location, donorLog));
-  }
-
-  /** Unlike the commands that only read, a repair never chooses a log itself, so it lists the choices. */
-  async #explainMissingLog(error: unknown): Promise<never> {
-    if (toFailure(error).message !== `${MISSING_ARGUMENT_MESSAGE}.`) throw error;
-    const cluster = await findLocalCluster(parseClusterFlags(this.argv).dir).catch(() => undefined);
-    if (cluster === undefined) throw error;
-    throw createUsageError(`Name the log or the node to repair: ${cluster.nodes.map(({ name }) => name).join(', ')}.`, [
-      `raft log verify${formatDirFlagIfNeeded(cluster.dir)}   # shows which logs are damaged`,
-    ]);
   }
 
   async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {

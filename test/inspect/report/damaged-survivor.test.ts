@@ -162,8 +162,18 @@ describe("a member with another cluster's database", () => {
 
     for (const { best, rescue } of [await choose(BEHIND, mixedUp), await choose(mixedUp)]) {
       expect(best?.log).not.toBe(mixedUp);
-      expect(rescue?.steps.join()).toContain(`mv ${mixedUp}/member/snap/db `);
+      expect(rescue?.steps.filter((step) => step.startsWith('  '))).toEqual([
+        `  mv ${mixedUp}/member/snap/db ${mixedUp}/member/db.other`,
+        `  mv ${mixedUp}/member/wal ${mixedUp}/member/wal.other`,
+      ]);
     }
+  });
+
+  it('gets no advice to move files if the examined log was already moved aside', async () => {
+    const member = join(createNewer(swapDatabase), 'member');
+    renameSync(join(member, 'wal'), join(member, 'wal.old'));
+
+    expect((await examine(join(member, 'wal.old'))).outcome?.advice.join()).not.toContain('.other');
   });
 
   it('does not keep an intact member with the same entries from being chosen', async () => {

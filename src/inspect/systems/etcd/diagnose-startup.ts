@@ -49,7 +49,8 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
-  if (memberFiles !== undefined && isDatabaseMismatched(memberFiles))
+  // A log that was moved aside, such as `wal.old`, is not the one that etcd would combine with the database.
+  if (memberFiles !== undefined && files.absoluteDirectory.endsWith('/wal') && isDatabaseMismatched(memberFiles))
     return { stateReports, ...(await diagnoseMismatchedDatabase(files)) };
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
@@ -89,17 +90,20 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   };
 }
 
-/** Offers no recovery: the files do not show which of the two belongs here, and a restore of the wrong one loses all keys. */
+/** Offers no recovery: the files do not show which of the two belongs here, and the wrong one has the wrong keys. */
 async function diagnoseMismatchedDatabase(files: ServerFiles): Promise<Omit<StartupDiagnosis, 'stateReports'>> {
-  const directory = quoteShellArg(files.absoluteDirectory.replace(/\/[^/]*$/, ''));
+  const directory = quoteShellArg(files.absoluteDirectory.replace(/\/wal$/, ''));
   const takenNames = await files.list('..');
-  const formatMove = (path: string, name: string) =>
-    `  mv ${directory}/${path} ${directory}/${findUnusedName(name, takenNames)}`;
+  const [otherDatabase, otherLog] = ['db.other', 'wal.other'].map(
+    (name) => `${directory}/${findUnusedName(name, takenNames)}`,
+  );
   const advice = [
     'Its database has no member in common with its log: one of them is from another cluster, or from before a restore.',
-    `List the database's keys with \`raft log state ${directory}/snap/db\`. Then stop etcd, move the wrong one aside, and run raft again:`,
-    `${formatMove('snap/db', 'db.other')}   # if the keys are wrong`,
-    `${formatMove('wal', 'wal.other')}   # if they are right`,
+    `See whose log it is with \`raft log inspect ${directory}/wal\`. If it is this member's, stop etcd, move the database aside, and run raft again:`,
+    `  mv ${directory}/snap/db ${otherDatabase}`,
+    `If the cluster was restored from that database, and raft proposes a salvage, add --backup ${otherDatabase}.`,
+    "Only if the log is another cluster's, move it aside instead. That drops its writes:",
+    `  mv ${directory}/wal ${otherLog}`,
   ];
   return {
     failure: 'Do not start etcd: it could serve the wrong keys.',

@@ -20,6 +20,9 @@ const WAL_NAME_PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 /** Enough for the first two records of a WAL file: its checksum and its metadata. */
 const WAL_HEAD_BYTES = 512;
 
+/** `etcdutl backup` gives the log a new member ID, and lists only this placeholder in the database. */
+const V2_BACKUP_MEMBER_NAME = 'etcdctl-v2-backup';
+
 /** The maximum number of times that the WAL is read again because etcd is writing to it. */
 const REREADS_MAX = 5;
 
@@ -101,6 +104,7 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
  */
 export function isDatabaseMismatched({ database, wal }: Pick<MemberFiles, 'database' | 'wal'>): boolean {
   if (database?.isReadable !== true || database.members.length === 0 || wal.memberId === undefined) return false;
+  if (database.members.some(({ name }) => name === V2_BACKUP_MEMBER_NAME)) return false;
   // A restore with etcd 3.4 leaves the old members in the database until the new cluster has served.
   const lastIndex = wal.entryRuns.at(-1)?.lastIndex ?? 0;
   if (isRestored(wal) && wal.clusterVersion === '' && database.consistentIndex <= lastIndex) return false;

@@ -7,7 +7,12 @@ import { createServerFiles } from '../../../../src/inspect/source/foreign/server
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
-import { hasMismatchedDatabase } from '../../../../src/inspect/systems/etcd/member-files.ts';
+import {
+  hasMismatchedDatabase,
+  isDatabaseMismatched,
+  readMemberFiles,
+} from '../../../../src/inspect/systems/etcd/member-files.ts';
+import { requirePresent } from '../../../../src/lib/assert.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 
@@ -212,6 +217,18 @@ describe('a database that does not list the member of its log', () => {
   it('is from another cluster, unless the log names one of its members', async () => {
     expect(await isMismatched((log) => log.put(1, 1))).toBe(true);
     expect(await isMismatched((log) => log.addMember(1, 1, KUBERNETES_MEMBER_ID))).toBe(false);
+  });
+
+  it('may have removed that member, or come from etcdutl backup', async () => {
+    const read = (fixture: string) => readMemberFiles(createServerFiles(join(FIXTURES, fixture, 'member/wal')));
+    const [{ wal }, other] = [await read('lagging/m1'), await read('kubernetes')];
+    const database = requirePresent(other.database, 'a database');
+    const removedMemberIds = [requirePresent(wal.memberId, 'a member ID')];
+    const members = [{ id: '1', name: 'etcdctl-v2-backup' }];
+
+    expect(isDatabaseMismatched({ wal, database })).toBe(true);
+    expect(isDatabaseMismatched({ wal, database: { ...database, removedMemberIds } })).toBe(false);
+    expect(isDatabaseMismatched({ wal, database: { ...database, members } })).toBe(false);
   });
 
   it('may be what a restore with etcd 3.4 has left, unless it is ahead of the log or the cluster has served', async () => {
