@@ -41,6 +41,7 @@ export function buildRecordedTimeline(
     const polledPeriods = lane.periods
       .filter((period) => endsAfterStart(period) || (period.phase === 'leader' && period.toMs === recordingStartMs))
       .map((period) => ({ ...period, fromMs: Math.max(recordingStartMs, period.fromMs) }));
+    // Each pass overrides the earlier ones: a pause splits a term, and a term's end depends on the phase that follows.
     let periods = moveStarts(joinPeriods(polledPeriods), findStart);
     for (const leadership of leaderships)
       if (leadership.node === lane.name) periods = addLeadership(periods, leadership, overviews, lane);
@@ -243,11 +244,12 @@ interface Sample {
 
 /** Lists what each poll during a period saw of a lane's node. */
 function listSamples(period: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): readonly Sample[] {
-  return overviews.flatMap((overview) => {
-    const { atMs } = overview;
-    const node = isWithin(atMs, period) ? findLaneNode(overview, lane) : undefined;
-    return node === undefined ? [] : [{ atMs, node }];
-  });
+  return overviews
+    .filter(({ atMs }) => isWithin(atMs, period))
+    .flatMap((overview) => {
+      const node = findLaneNode(overview, lane);
+      return node === undefined ? [] : [{ atMs: overview.atMs, node }];
+    });
 }
 
 function findLastHeardAtMs(samples: readonly Sample[]): number | undefined {

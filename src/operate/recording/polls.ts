@@ -48,9 +48,9 @@ function reportsTimeSince(before: ClusterOverview, after: ClusterOverview): bool
 /** Returns the events of all polls, newest first, each as it was last reported. */
 export function listAllEvents(overviews: readonly ClusterOverview[]): readonly ClusterEvent[] {
   const eventsByKey = new Map<string, ClusterEvent>();
-  for (const event of overviews.flatMap(({ events }) => events)) {
-    // Keep the first time: if a simulated clock jumps, the node's earlier events move with it.
-    const key = event.pausedMs === undefined ? getEventKey(event) : `${event.node} ${event.pausedMs}`;
+  // Successive polls share most of their event objects.
+  for (const event of new Set(overviews.flatMap(({ events }) => events))) {
+    const key = getEventKey(event);
     eventsByKey.set(key, { ...event, atMs: eventsByKey.get(key)?.atMs ?? event.atMs });
   }
   return [...eventsByKey.values()].sort((a, b) => b.atMs - a.atMs);
