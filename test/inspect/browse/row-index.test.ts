@@ -2,7 +2,7 @@ import { appendFile, readdir, rename, truncate, writeFile } from 'node:fs/promis
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogIndexer } from '../../../src/inspect/browse/log-indexer.ts';
-import type { IndexedRow, RowIndex } from '../../../src/inspect/browse/row-index.ts';
+import { type IndexedRow, RowIndex } from '../../../src/inspect/browse/row-index.ts';
 import { readSelectedItems } from '../../../src/inspect/entry/output-rows.ts';
 import { MatchCount, Selection } from '../../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
@@ -270,4 +270,14 @@ describe('an index that is brought up to date', () => {
     await indexer.update();
     expect(rowsOf(indexer.rows)).toMatchObject([{ type: 'entry', index: 1n, term: 7n }]);
   });
+});
+
+it('does not number an entry after a truncation as if it continued the removed rows', () => {
+  const rows = new RowIndex();
+  rows.startSegment({ path: 'log', name: 'log', firstIndex: undefined });
+  for (const index of [1, 2, 3]) rows.addEntry(index, index, 1, new Uint8Array(), 0);
+  rows.truncate(1, 0);
+  rows.addEntry(2, 4, 1, new Uint8Array(), 0);
+
+  expect(rowsOf(rows)).toMatchObject([{ index: 1n }, { index: 4n }]);
 });
