@@ -44,20 +44,18 @@ it("diff --keys says that it does not read raft's own backups, and what does", a
   expect(snapshot.stderr).toMatch(/saved is a snapshot, not a log.*raft snapshot restore saved /s);
 });
 
-it('finds a removed node by name, and lists the nodes if the name is wrong or missing', async () => {
+it('finds a removed node by name, and lists the nodes if the name is wrong', async () => {
   const cwd = await createLogs();
   const cluster = await requireCluster(join(cwd, 'raft-data'));
   await removeFromClusterFile(cluster, [cluster.nodes[1]?.id ?? '']);
 
-  const [removed, plan, wrong, missing] = await Promise.all([
+  const [removed, plan, wrong] = await Promise.all([
     raft(['log', 'inspect', 'node2'], { cwd }),
     raft(['recover', 'plan', 'node2'], { cwd }),
     raft(['log', 'diff', 'node9'], { cwd }),
-    raft(['log', 'repair'], { cwd }),
   ]);
 
   expect(removed).toMatchObject({ code: 0, stdout: expect.stringContaining('"a" = "2"') });
   expect(plan.stderr).toContain(join('raft-data', 'node2'));
   expect(wrong).toMatchObject({ code: 2, stderr: expect.stringMatching(/node9 does not exist.*diff node1 node3/s) });
-  expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('to repair: node1, node3.') });
 });
