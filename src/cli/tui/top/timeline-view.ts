@@ -74,7 +74,7 @@ export function buildInitialTimeline(overview: ClusterOverview): Timeline {
   return timeline;
 }
 
-/** Renders the lanes for a panel of `size`. A spare row gets the legend, except for `legendOverflow`. */
+/** Renders the lanes for a panel of `size`. Spare rows get the legend, and `legendOverflow` is the rest of it. */
 export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, rows }: TerminalSize) {
   const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
   const lines = lanes.map(({ node, phases }): Line => {
@@ -82,11 +82,13 @@ export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, row
     const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), isSelected ? 'selected' : 'bold')];
     return [...fitLine(label, columns - grid.count), ...renderLane(phases)];
   });
-  const blanks = Array.from({ length: Math.max(0, rows - lines.length - 1) }, () => []);
+  const spareRows = rows - lines.length;
   // Without a spare row, the title has the only legend. The failures come last, so they are the ones that fit.
-  if (lines.length >= rows) return { lines, legendOverflow: renderLegend(lanes, columns - TITLE_WIDTH)[1] };
-  const [legendOverflow, legend] = renderLegend(lanes, columns);
-  return { lines: [...lines, ...blanks, legend], legendOverflow };
+  if (spareRows <= 0) return { lines, legendOverflow: renderLegend(lanes, columns - TITLE_WIDTH)[1] };
+  const [first, second] = renderLegend(lanes, columns);
+  if (spareRows === 1) return { lines: [...lines, second], legendOverflow: first };
+  const blanks = Array.from({ length: spareRows - 2 }, () => []);
+  return { lines: [...lines, ...blanks, first, second], legendOverflow: [] };
 }
 
 /** Prepares a chart of `count` columns, beside its scale, that covers the same time as the lanes' `grid`. */
