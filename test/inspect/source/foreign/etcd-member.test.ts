@@ -166,7 +166,9 @@ describe('a member of etcd', () => {
   it('that was removed is not restored: etcdutl does not find its name in its own state', async () => {
     await using dir = await TempDir.make();
     cpSync(join(FIXTURES, 'member-4/wal'), join(dir.path, 'member/wal'), { recursive: true });
-    cpSync(join(FIXTURES, 'end-lost', STATE), join(dir.path, STATE));
+    // The database is from another fixture, so one of its members gets the ID of this log's member.
+    const database = readFileSync(join(FIXTURES, 'end-lost', STATE), 'latin1');
+    await dir.write(STATE, Buffer.from(database.replaceAll('bc1f94b7f713fbd3', '70d0836892b8193e'), 'latin1'));
     const { failure, restorable } = await verdictOn(dir.path);
     expect(failure).toContain('removes it from its cluster');
     expect(restorable).toBeUndefined();
