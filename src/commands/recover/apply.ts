@@ -166,6 +166,6 @@ function suggestNextSteps(
     // `raft node run` would run the machine without the rest of the program, such as its `whileLeader` tasks.
     ...(machineArgument === ''
       ? []
-      : ['If your program calls startNode, start it yourself, and omit --machine from rejoin.']),
+      : ['If your program calls startNode, start it yourself, and omit `--machine` from rejoin.']),
   ];
 }
