@@ -46,7 +46,7 @@ restored; with your own state machine, this is checked only if you pass --machin
         `Backing up into ./${args.backup}. If you meant raft ${similarCommand}, add the directory of the backup.`,
       );
     // Any other bare word may be a guess at a command too, such as `stop`.
-    else if (/^[a-z]+$/.test(args.backup) && !existsSync(args.backup))
+    else if (!flags.once && /^[a-z]+$/.test(args.backup) && !existsSync(args.backup))
       this.note(`Backing up into the new directory ./${args.backup}. If you meant a command, see raft backup --help.`);
     const stopController = new AbortController();
     // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.

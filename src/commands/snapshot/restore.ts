@@ -175,7 +175,7 @@ If you pass --prefix "" or the backup is from another cluster, a warning shows h
 function createNoTargetError(file: string): Error {
   const command = `raft ${getTypedCommandName(SnapshotRestore.id)} ${quoteShellArg(file)}`;
   return createUsageError('Choose where to restore to.', [
-    `raft cluster up --restore ${quoteShellArg(file)} --dir restored --base-port 0   # a new local cluster`,
+    `raft cluster up --restore ${quoteShellArg(file)}   # a new local cluster`,
     `${command} --peers ID=URL,… --output DIR   # a new cluster on other hosts`,
     `${command} --prefix PREFIX --to CLUSTER   # keys in a running cluster`,
   ]);
