@@ -1,5 +1,7 @@
+import { basename, resolve } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import { type IndexerOptions, LogIndexer } from '../browse/log-indexer.ts';
 import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
@@ -69,7 +71,9 @@ export class NativeSource implements LogSource {
     }
     const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
     const healingNote = 'If the other nodes have a leader, restart this node: it copies their data. If not:';
-    const advice = location.kind === 'directory' && directory !== undefined ? [healingNote] : [];
+    // No node starts from data that a rejoin has set aside.
+    const isInUse = directory !== undefined && !basename(resolve(directory)).startsWith(OLD_DATA_PREFIX);
+    const advice = location.kind === 'directory' && isInUse ? [healingNote] : [];
     return { ok, advice: isRepairable ? [...advice, repairCommand] : [] };
   }
 

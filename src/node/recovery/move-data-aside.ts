@@ -2,7 +2,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory } from '../../lib/sys/owner.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
+import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE, OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { openDataDisk } from '../data-directory.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
@@ -57,7 +57,6 @@ function getMoveOrder(name: string): number {
   return name === LOG_DIRECTORY ? 2 : 1;
 }
 
-const OLD_DATA_PREFIX = 'before-rejoin-';
 const OLD_DATA_DIRS_MAX = 3;
 
 /** The subdirectory in which `recoverNode` builds the new data. */

@@ -14,6 +14,8 @@ export const PEERS_FILE = 'peers';
 /** Records that this node was found running on an older copy of its data. */
 export const OUTDATED_FILE = 'outdated';
 export const LOCK_FILE = 'lock';
+/** Begins the name of a subdirectory with the data that a node had before it rejoined. */
+export const OLD_DATA_PREFIX = 'before-rejoin-';
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { inspectLog } from '../../../src/inspect/entry/output-rows.ts';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import { startReplay } from '../../../src/inspect/replay/replay.ts';
+import { createLogSource } from '../../../src/inspect/source/create-source.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../../src/lib/bytes.ts';
@@ -191,4 +192,18 @@ describe('finding a log', () => {
     await dir.write('file', hundreds(1, 1));
     await expect(locateLog(join(dir.path, 'file', 'inside'))).rejects.toMatchObject({ code: 'no-such-file' });
   });
+});
+
+it.each([
+  ['node1', true],
+  ['node1/before-rejoin-1', false],
+])('suggests a restart for the damaged log in %s: %s', async (directory, isSuggested) => {
+  await using dir = await TempDir.make();
+  await dir.write(join(directory, segmentName(1)), readFileSync(fixturePath('damaged-log/bitflip-command.log')));
+  const reports = createLogSource(await locateLog(join(dir.path, directory))).verify();
+  let step = await reports.next();
+  while (step.done !== true) step = await reports.next();
+
+  expect(step.value.advice.at(-1)).toContain('raft log repair');
+  expect(step.value.advice.join().includes('restart this node')).toBe(isSuggested);
 });
