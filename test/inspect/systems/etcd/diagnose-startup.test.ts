@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
@@ -229,6 +230,17 @@ describe('a database that does not list the member of its log', () => {
     expect(isDatabaseMismatched({ wal, database })).toBe(true);
     expect(isDatabaseMismatched({ wal, database: { ...database, removedMemberIds } })).toBe(false);
     expect(isDatabaseMismatched({ wal, database: { ...database, members } })).toBe(false);
+  });
+
+  it('fits the log of a member that it lists as removed', async () => {
+    await using dir = await TempDir.make();
+    await dir.write('member/snap/db', gunzipSync(readFileSync(join(FIXTURES, 'member-removed.db.gz'))));
+    const isMismatchedWith = async (memberId: bigint) => {
+      await dir.write(WAL, new WalWriter().begin(memberId).put(1, 1).file());
+      return await hasMismatchedDatabase(createServerFiles(join(dir.path, 'member/wal')));
+    };
+
+    expect([await isMismatchedWith(0xbb114f53472ef83en), await isMismatchedWith(0x1234n)]).toEqual([false, true]);
   });
 
   it('may be what a restore with etcd 3.4 has left, unless it is ahead of the log or the cluster has served', async () => {
