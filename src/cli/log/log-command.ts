@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { isBesideOtherDatabase, isRevisionLog, locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
+import { isBesideMismatchedDatabase, isRevisionLog, locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
 import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
@@ -53,9 +53,9 @@ export abstract class LogCommand extends BaseCommand {
       ? { location: locateRevisions(path, name), writerStatus: 'none' }
       : await this.requireLog(name, flags.dir);
     // The command may not need the database, so an unreadable one must not stop it here.
-    if (await isBesideOtherDatabase(log.location).catch(() => false))
+    if (await isBesideMismatchedDatabase(log.location).catch(() => false))
       this.note(
-        `The log and the database in ${name} are from different clusters, so this may mix their keys. See raft log verify ${quoteShellArg(name)}.`,
+        `The log and the database in ${name} are from different clusters, or from before and after a restore, so this may mix their keys. See raft log verify ${quoteShellArg(name)}.`,
       );
     return { ...log, location: await addBackups(log.location, flags.backup) };
   }

@@ -70,8 +70,8 @@ export async function readDatabaseIndex(location: LogLocation): Promise<bigint> 
   return (await runFileParser(path, () => openEtcdDatabase(() => {})))?.index ?? 0n;
 }
 
-/** Whether this is a log of etcd that lies beside another cluster's database. */
-export async function isBesideOtherDatabase(location: LogLocation): Promise<boolean> {
+/** Whether this is a log of etcd whose database is from another cluster, or from before a restore. */
+export async function isBesideMismatchedDatabase(location: LogLocation): Promise<boolean> {
   if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return false;
   return await hasMismatchedDatabase(createServerFiles(dirname(location.segments[0].path)));
 }
