@@ -29,14 +29,14 @@ export async function main(
 ): Promise<void> {
   saveUserEnvironment(environment ?? process.env);
   applyNoColor();
-  const aliasedArgs = expandHelpAndVersion(typedArgs);
-  const args = expandAlias(aliasedArgs);
+  const unexpandedArgs = expandHelpAndVersion(typedArgs);
+  const args = expandAlias(unexpandedArgs);
   if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(prefixWithNpxIfNeeded(ROOT_HELP));
   try {
     await run(args, { root: fileURLToPath(root), plugins });
   } catch (error) {
     const cause = isUnknownCommand(error)
-      ? createUnknownCommandError(aliasedArgs, await readCommandNames(root))
+      ? createUnknownCommandError(unexpandedArgs, await readCommandNames(root))
       : error;
     const exitCode = getRequestedExitCode(error) ?? reportFailure(cause, args);
     // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.
