@@ -5,6 +5,8 @@ import { type FuzzRequest, fuzzRequest, httpBytes, type Maker } from './fuzz-req
 /** Requests that are bad whatever they are about: no HTTP, or HTTP that nobody should accept. */
 
 const KNOWN_PATHS: readonly [string, ...string[]] = [PATHS.id, ...Object.values(PATHS)];
+/** Whatever follows `/kv/` is a key, so a suffix does not make that path unknown. */
+const EXACT_PATHS: readonly [string, ...string[]] = [PATHS.id, ...KNOWN_PATHS.filter((path) => path !== PATHS.items)];
 const GET_PATHS: readonly [string, ...string[]] = [PATHS.id, PATHS.status, PATHS.live, PATHS.ready];
 const POST_PATHS: readonly [string, ...string[]] = [
   ...([PATHS.command, PATHS.query, PATHS.setConfiguration] as const),
@@ -17,11 +19,11 @@ function refused(what: string, text: string): FuzzRequest {
 }
 
 const unknownPath: Maker = (dice) => {
-  const known = dice.pick(KNOWN_PATHS);
+  const known = dice.pick(EXACT_PATHS);
   const path = dice.pick([
     ...(['/', '//', '/raft', '/raft/', '/..', '/raft/../raft/id', '*', '/raft/%69d', '/%00', '/raft/id;x'] as const),
     ...([`${known}/`, known.toUpperCase(), `/${known}`, `${known}%20`] as const),
-    `/${dice.word(dice.integer(1, 400)).replaceAll('?', '.')}`,
+    `/x${dice.word(dice.integer(1, 400)).replaceAll('?', '.')}`,
   ]);
   const method = dice.pick(['GET', 'POST', 'PUT', 'DELETE']);
   return fuzzRequest(`the path ${path.slice(0, 40)}`, { type: 'refused' }, { method, path, body: 'x' });
