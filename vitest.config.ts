@@ -38,6 +38,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['test/*.test.ts', 'test/!(e2e)/**/*.test.ts'],
+          setupFiles: ['test/support/seed-properties.ts'],
         },
       },
       {

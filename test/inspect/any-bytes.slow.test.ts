@@ -1,17 +1,14 @@
 import { spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { scaled } from '../support/scale.ts';
+import { SEED, scaled } from '../support/scale.ts';
 
 const CHILD = fileURLToPath(new URL('fuzz-child.ts', import.meta.url));
 
-/** A seed shows one case again. Else so many are drawn. */
-const SEED = process.env.SEED;
-const FIRST_SEED = Number(SEED ?? randomInt(2 ** 31));
-const CASES = SEED === undefined ? Number(process.env.FUZZ_RUNS ?? scaled(30, 100)) : 1;
+/** A given seed reproduces one case. */
+const CASES = process.env.SEED === undefined ? Number(process.env.FUZZ_RUNS ?? scaled(30, 100)) : 1;
 
 /** A case that takes longer hangs: it takes milliseconds, and on a machine that does much else a second. */
 const CASE_MS_MAX = 60_000;
@@ -56,7 +53,7 @@ async function runCases(first: number, cases: number): Promise<Ending> {
 it('logs and data directories of any bytes at all break none of the tools', {
   timeout: 86_400_000,
 }, async () => {
-  const { why, seed, cases } = await runCases(FIRST_SEED, CASES);
+  const { why, seed, cases } = await runCases(SEED, CASES);
   if (why !== undefined) {
     const again = `SEED=${seed} npx vitest run --project unit test/inspect/any-bytes.slow.test.ts`;
     throw new Error(`Seed ${seed}: ${why}\nAgain: ${again}`);

@@ -1,8 +1,13 @@
-/**
- * `npm run test:long` sets it. What takes many rounds or many seeds is done in full then, and a part of it in every
- * other run, which has to stay short.
- */
+import { randomInt } from 'node:crypto';
+
+/** Set by `npm run test:long`, which runs every round and seed. An ordinary run has to stay short, and runs a part. */
 const IS_LONG = process.env.LONG === '1';
+
+/**
+ * The seed of a randomized test. An ordinary run always uses the same one, so that its result depends on the commit
+ * alone. The long run draws a new one, to reach cases that no run has tried.
+ */
+export const SEED = Number.parseInt(process.env.SEED ?? String(IS_LONG ? randomInt(2 ** 31) : 1), 10);
 
 /** How many rounds, seeds or milliseconds: some in an ordinary run, and all of them in the long one. */
 export function scaled(some: number, all: number): number {

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { describe, expect, it, onTestFailed } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import type { Hello } from '../../../src/raft/ports.ts';
@@ -13,10 +12,9 @@ import { RARE_RPC_MAKERS, RPC_MAKERS } from '../../support/fuzz-rpc.ts';
 import { RARE_USER_MAKERS, USER_MAKERS } from '../../support/fuzz-user.ts';
 import { complaintAbout } from '../../support/fuzz-verdict.ts';
 import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
-import { scaled } from '../../support/scale.ts';
+import { SEED, scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 
-const SEED = process.env.SEED ?? String(randomInt(2 ** 31));
 const REPLAY = `Replay with: SEED=${SEED} npx vitest run --project process test/e2e/clusters/fuzz`;
 
 const ROUNDS = scaled(6, 40);
@@ -58,7 +56,7 @@ async function sendUntilJudged(target: RealNode, request: FuzzRequest): Promise<
 class Fuzzer {
   readonly complaints: string[] = [];
   readonly #cluster: RealCluster;
-  readonly #dice = new Dice(SEED);
+  readonly #dice = new Dice(String(SEED));
   sent = 0;
 
   constructor(cluster: RealCluster) {

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
 import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
@@ -15,11 +14,10 @@ import { type FuzzRequest, fuzzRequest, type Situation } from '../../support/fuz
 import { RPC_MAKERS } from '../../support/fuzz-rpc.ts';
 import { USER_MAKERS } from '../../support/fuzz-user.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
-import { scaled } from '../../support/scale.ts';
+import { SEED, scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Writers } from '../../support/writers.ts';
 
-const SEED = process.env.SEED ?? String(randomInt(2 ** 31));
 const REQUESTS = scaled(2_000, 50_000);
 const SENDERS = 12;
 
@@ -107,7 +105,7 @@ it('nobody reads or writes more than the own role allows, whatever is forged', a
   const ids = cluster.nodes.map(({ id }) => id);
   const hellos = new Map(ids.map((id) => [id, helloOf(id, { clusterId, machine: 'kv' })]));
   const intruders = await intrudersOf(authority, leader);
-  const dice = new Dice(SEED);
+  const dice = new Dice(String(SEED));
   const complaints: string[] = [];
   let sent = 0;
   const send = async (): Promise<void> => {

@@ -6,7 +6,7 @@ import { RaftError } from '../../../src/lib/errors.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
-import { scaled } from '../../support/scale.ts';
+import { SEED, scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 
 const KILLS = scaled(6, 200);
@@ -19,9 +19,8 @@ const BULK_KEYS = 66;
 it(`nodes that are killed while they take, send and install snapshots lose nothing, ${KILLS} times`, {
   timeout: KILLS * 100_000,
 }, async () => {
-  const seed = Number(process.env.SEED ?? Date.now());
-  const again = `the choices were those of SEED=${seed}`;
-  const prng = createPrng(seed);
+  const again = `the choices were those of SEED=${SEED}`;
+  const prng = createPrng(SEED);
   const cluster = await RealCluster.start(3);
   const writers = Writers.start(cluster, CLIENTS);
   const bulk = new Bulk(cluster);

@@ -5,7 +5,7 @@ import { ETCD_LOG_FORMAT } from '../../../src/inspect/systems/etcd/format.ts';
 import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/inspect/systems/hashicorp/format.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
 import { readForeign } from '../../support/read-foreign.ts';
-import { scaled } from '../../support/scale.ts';
+import { SEED, scaled } from '../../support/scale.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
 
@@ -15,11 +15,10 @@ it.each([
   ['raft-wal', RAFT_WAL, 'vault/v2/raft/wal/00000000000000000001-0000000000000000.wal'],
 ] as const)('a log of %s can have any bytes', (_, format, fixture) => {
   const whole = readFileSync(join(FIXTURES, fixture));
-  const seed = Number(process.env.SEED ?? Date.now());
-  const prng = createPrng(seed);
+  const prng = createPrng(SEED);
   for (let file = 0; file < scaled(200, 25_000); file++) {
     const bytes = mutated(whole, prng);
-    const where = `SEED=${seed}, file ${file}`;
+    const where = `SEED=${SEED}, file ${file}`;
     const { entries, problems, bytesRead } = readForeign(format, bytes);
     // Whatever is in them, a file is read a few times at most.
     expect(bytesRead, where).toBeLessThan(40 * bytes.length + 100_000_000);

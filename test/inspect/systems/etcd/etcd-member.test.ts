@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { diagnoseEtcdStartup } from '../../../../src/inspect/systems/etcd/diagnose-startup.ts';
 import type { CheckedLog, ServerFiles } from '../../../../src/inspect/systems/log-format.ts';
 import { createPrng, nextInteger, type Prng } from '../../../../src/lib/prng.ts';
-import { scaled } from '../../../support/scale.ts';
+import { SEED, scaled } from '../../../support/scale.ts';
 
 const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/member');
 
@@ -25,10 +25,9 @@ it('whatever is damaged in the files of a member, there is a verdict', async () 
       .filter((file) => file.isFile())
       .map((file) => [join(file.parentPath, file.name), readFileSync(join(file.parentPath, file.name))]),
   );
-  const seed = Number(process.env.SEED ?? Date.now());
-  const prng = createPrng(seed);
+  const prng = createPrng(SEED);
   for (let round = 0; round < scaled(2_000, 50_000); round++) {
-    const where = `SEED=${seed}, round ${round}`;
+    const where = `SEED=${SEED}, round ${round}`;
     const names = [...whole.keys()];
     const name = names[nextInteger(prng, 0, names.length - 1)] ?? '';
     const files = new Map([...whole, [name, damaged(whole.get(name) ?? new Uint8Array(), prng)]]);

@@ -8,7 +8,7 @@ import { requirePresent } from '../../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../../src/lib/prng.ts';
 import { WalWriter } from '../../../support/etcd-wal.ts';
 import { readForeign } from '../../../support/read-foreign.ts';
-import { scaled } from '../../../support/scale.ts';
+import { SEED, scaled } from '../../../support/scale.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
 const FILE = '0000000000000000-0000000000000000.wal';
@@ -48,8 +48,7 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
   });
 
   it('loses nothing but the damaged record if a byte is wrong, wherever it is', () => {
-    const seed = Number(process.env.SEED ?? Date.now());
-    const prng = createPrng(seed);
+    const prng = createPrng(SEED);
     const { entries } = readForeign(ETCD_LOG_FORMAT, bytes, FILE);
     const records = recordsIn(bytes);
     for (let flip = 0; flip < scaled(250, 10_000); flip++) {
@@ -58,7 +57,7 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
       const damaged = Uint8Array.from(bytes);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << nextInteger(prng, 0, 7));
       const found = readForeign(ETCD_LOG_FORMAT, damaged, FILE);
-      const where = `SEED=${seed}, byte ${at}`;
+      const where = `SEED=${SEED}, byte ${at}`;
       const others = entries.filter(({ offset }) => offset !== record.offset);
       expect(found.entries.filter(({ offset }) => offset !== record.offset).map(textOf), where).toEqual(
         others.map(textOf),
