@@ -192,8 +192,8 @@ export class RowIndex {
     const { segment } = requirePresent(this.#segments[this.#findSegmentNumber(row)], 'the segment of a row');
     const damage = this.#damages[countDamagesBefore(this.#damages, row)];
     if (damage?.row === row) {
-      const { offset, length, kind, detail, fatal } = damage.problem;
-      return { type: 'damage', segment, offset, length, kind, detail, fatal };
+      const { index: _, ...problem } = damage.problem;
+      return { type: 'damage', segment, ...problem };
     }
     const term = requirePresent(this.getTerm(row), 'the term of an entry');
     const offset = this.#offsets.at(row);

@@ -23,8 +23,8 @@ function rowOf({ segment, item }: SegmentItem): IndexedRow {
     const { offset, index, term } = item.frame;
     return { type: 'entry', segment, offset, index, term };
   }
-  const { offset, length, kind, detail, fatal } = item.problem;
-  return { type: 'damage', segment, offset, length, kind, detail, fatal };
+  const { index: _, ...problem } = item.problem;
+  return { type: 'damage', segment, ...problem };
 }
 
 function rowsOf(index: RowIndex): IndexedRow[] {
@@ -93,7 +93,7 @@ describe('the index of a log', () => {
       }),
       { numRuns: scaled(20, 100) },
     );
-  }, 30_000);
+  });
 
   it('finds the damage that stands in place of an index, the next entry above it, and the last', async () => {
     const missing = await indexOf(await locateLog(fixturePath('damaged-log/bitflip-command.log')));

@@ -39,12 +39,13 @@ export interface DetailPane {
   readonly lineCount: number;
   readonly format: DetailFormat;
   /** The hex dump, if it has a panel of its own in the rows that `lines` leaves free. */
-  readonly dump?: readonly Line[];
+  readonly dump?: { readonly lines: readonly Line[]; readonly legend: Line };
 }
 
 /** Most entries fit in this many rows, so the panel below them stays in place while the cursor moves. */
 const DETAIL_ROWS_MIN = 10;
-const DUMP_ROWS_MIN = 4;
+
+const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('INDEX ', 'index'), span('SIZE', 'size')];
 
 /** Renders the pane for the selected row. `bytes` and `entryEffect` are undefined until the row has been read. */
 export function renderDetailPane(
@@ -58,24 +59,19 @@ export function renderDetailPane(
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
   const title = formatTitle(row, state.indexName);
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
-  const { headerLines, text, dump } =
+  const { headerLines, format, body, isFrame } =
     row.type === 'damage'
       ? buildDamageDetail(row, bytes, name, { rows, columns })
       : buildEntryDetail(row, bytes, { entryEffect, members: log.members }, state, columns);
-  const format = text === undefined ? 'hex' : 'text';
   const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
   const location = `${length}offset ${row.offset} of ${row.segment.name}`;
-  const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length + (text?.lineCount ?? 0));
-  const dumpRows = rows - upperRows - PANEL_FRAME.rows;
-  // A dump in its own panel does not scroll. If the user has asked for hex, all of it must fit.
-  if (canSplit && dump.lineCount > 0 && dumpRows >= (text === undefined ? dump.lineCount : DUMP_ROWS_MIN)) {
-    const upper = [...headerLines, ...(text?.renderRange(0, text.lineCount) ?? [])];
-    const lines = Array.from({ length: upperRows }, (_, i) => upper[i] ?? EMPTY_LINE);
-    const more = dump.lineCount > dumpRows ? [line('… x shows all', 'dim')] : [];
-    const dumpLines = [...dump.renderRange(0, dumpRows - more.length), ...more];
-    return { title, location, lines, lineCount: upperRows, format, dump: dumpLines };
+  const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length);
+  // A dump in its own panel does not scroll, so all of it must fit.
+  if (canSplit && format === 'hex' && body.lineCount > 0 && body.lineCount <= rows - upperRows - PANEL_FRAME.rows) {
+    const lines = Array.from({ length: upperRows }, (_, i) => headerLines[i] ?? EMPTY_LINE);
+    const dump = { lines: body.renderRange(0, body.lineCount), legend: isFrame ? FRAME_LEGEND : [] };
+    return { title, location, lines, lineCount: upperRows, format, dump };
   }
-  const body = text ?? dump;
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.max(0, Math.min(state.detailTop, lineCount - rows));
   const shownHeader = headerLines.slice(firstLine, firstLine + rows);
@@ -87,9 +83,10 @@ export function renderDetailPane(
 /** The content of the pane: header lines, then text or a hex dump. */
 interface DetailContent {
   readonly headerLines: readonly Line[];
-  /** Undefined in the format `hex`. */
-  readonly text?: LazyLines;
-  readonly dump: LazyLines;
+  readonly format: DetailFormat;
+  readonly body: LazyLines;
+  /** Whether the dump starts with the header of a frame, whose fields are coloured. */
+  readonly isFrame?: boolean;
 }
 
 /** Lines that are rendered only when they become visible. */
@@ -122,7 +119,7 @@ function buildEntryDetail(
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
-    return { headerLines, dump: createHexBody(bytes, row.offset, columns, 'bytes') };
+    return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, false) };
   }
   const { unmaskedEntry, entry } = content;
   const format = chosenFormat ?? (content.isBinary ? 'hex' : 'text');
@@ -131,19 +128,19 @@ function buildEntryDetail(
   const headline = wrapAndTruncate(content.headline, columns, linesMax).map((text) => line(text, 'bold'));
   if (row.isOverwritten === true) headline.push(line('A later entry has overwritten this one.', 'note'));
   const isMasked = entry !== unmaskedEntry;
-  const isNative = entry.foreign === undefined;
-  const shownBytes = replaceCommand(bytes, unmaskedEntry, entry);
-  const dump = createHexBody(shownBytes, row.offset, columns, isNative ? 'frame' : 'bytes');
-  const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
   if (format === 'text') {
+    const maskedNote = isMasked ? wrapToLines('Secrets are masked. --secrets shows them.', columns, 'note') : [];
     const fields = [...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
     const text = content.text.flatMap((each) => splitAtWidth(each, columns));
     const headerLines = highlightMatches([...headline, ...fields, ...(text.length === 0 ? [] : [EMPTY_LINE])], pattern);
-    return { headerLines, text: createTextBody(text, pattern), dump };
+    return { headerLines, format, body: createTextBody(text, pattern) };
   }
-  const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
+  const isFrame = entry.foreign === undefined;
+  const body = createHexBody(replaceCommand(bytes, unmaskedEntry, entry), row.offset, columns, isFrame);
+  const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
+  const recordFields = isFrame ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const headerLines = [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields];
-  return { headerLines, dump };
+  return { headerLines, format, body, isFrame };
 }
 
 function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string, size: TerminalSize): DetailContent {
@@ -156,7 +153,8 @@ function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string
   // A low pane needs its rows for the dump.
   const fields = rows < DETAIL_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
   const headerLines = [...headline, ...fields, ...advice];
-  return { headerLines, dump: createHexBody(bytes, row.offset, columns, 'bytes') };
+  const isFrame = row.isOneFrame === true && row.segment.format === undefined;
+  return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, isFrame), isFrame };
 }
 
 function describeDamageEffect({ fatal, segment }: IndexedDamage): string {
@@ -217,11 +215,8 @@ const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
   [FRAME_FIELD_OFFSETS.crc, 'crc'],
 ];
 
-/**
- * Creates a hex dump with ASCII text, of bytes that start at `fileOffset`. With the layout `frame`, the header fields
- * are coloured; with `bytes`, nothing is.
- */
-function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, layout: 'frame' | 'bytes'): LazyLines {
+/** Creates a hex dump with ASCII text, of bytes that start at `fileOffset`. The header of a frame is coloured. */
+function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, isFrame: boolean): LazyLines {
   // Choose the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps.
   const bytesPerLine = BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
   const lineCount = Math.ceil(bytes.length / bytesPerLine);
@@ -231,7 +226,7 @@ function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, l
     const hexSpans: Span[] = [];
     const asciiSpans: Span[] = [];
     lineBytes.forEach((byte, i) => {
-      const style = layout === 'frame' ? getFieldStyle(start + i) : 'plain';
+      const style = isFrame ? getFieldStyle(start + i) : 'plain';
       const gap = i === bytesPerLine / 2 - 1 ? '  ' : ' ';
       appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
       appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);

@@ -31,8 +31,6 @@ type PanelContent = Parameters<typeof Panel>[0];
 /** The largest share of a wide screen's height that the members take, and likewise the terms. */
 const OVERVIEW_FRACTION = 0.16;
 
-const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('INDEX ', 'index'), span('SIZE', 'size')];
-
 /** Everything on the screen as plain data, so that an unchanged screen is recognized and not laid out again. */
 export interface InspectorView {
   readonly size: TerminalSize;
@@ -99,12 +97,11 @@ function buildDetailPanels(detail: DetailPane, row: IndexedRow | undefined): rea
   const tone = row?.type === 'damage' ? getDamageStyle(row) : 'dim';
   const panel = { title: line(title, tone === 'dim' ? 'bold' : tone), tone, children: lines } as const;
   const footer = line(location, 'dim');
-  const isFrame = row?.type === 'entry' && row.segment.format === undefined;
   const scrollHint = line(lineCount > lines.length ? `J K scroll ${lineCount} lines` : '', 'dim');
   if (dump === undefined) return [{ ...panel, footer, titleRight: scrollHint }];
   return [
     { ...panel, height: lines.length + PANEL_FRAME.rows },
-    { title: line('Bytes', 'bold'), titleRight: isFrame ? FRAME_LEGEND : [], footer, children: dump },
+    { title: line('Bytes', 'bold'), titleRight: dump.legend, footer, children: dump.lines },
   ];
 }
 

@@ -19,19 +19,21 @@ async function show(entries: readonly (readonly [number, Content])[], keys: stri
   return await showFile(await dir.write('log', encodeFrames(entriesOf(entries))), keys, rows);
 }
 
-it('shows the members at the selected entry, and its bytes in the spare rows', async () => {
+it('shows the members at the selected entry, and its bytes only after x', async () => {
   const entries = [
     [1, { voters: ['1', '2'] }],
     [1, 'put a b'],
     [1, { voters: ['1', '2', '3'] }],
   ] as const;
   const frame = await show(entries, '2G');
-  expect(frame).toMatch(/╭ Bytes [\s\S]*put a b[\s\S]*╭ Members ─+ since index 1 /);
+  expect(frame).toMatch(/╭ Members ─+ since index 1 /);
+  expect(frame).not.toMatch(/Bytes|offset|[0-9a-f]{8}/);
+  expect(await show(entries, '2Gx')).toMatch(/╭ Bytes [\s\S]*put a b[\s\S]*╭ Members /);
   expect(frame.match(/│ voter +\d/g)).toHaveLength(2);
 });
 
-it('gives the rows of the bytes to a long value', async () => {
-  const frame = await show([[1, `put a ${JSON.stringify(Array.from({ length: 99 }, (_, i) => i))}`]], '');
+it('scrolls bytes that do not fit a panel of their own', async () => {
+  const frame = await show([[1, `put a ${JSON.stringify(Array.from({ length: 199 }, (_, i) => i))}`]], 'x');
   expect(frame).toContain('J K scroll');
   expect(frame).not.toContain('╭ Bytes');
 });
@@ -44,11 +46,11 @@ it.each([16, 50])('keeps the selected term in view on %d rows', async (rows) => 
 
 it('shows all bytes of damage below what it means', async () => {
   const frame = await showFile(fixturePath('damaged-log/bitflip-command.log'), 'e');
-  expect(frame).toMatch(/Entry 202 has a bad checksum\.[\s\S]*effect +Fatal[\s\S]*╭ Bytes [\s\S]*000046c8/);
+  expect(frame).toMatch(/Entry 202 has a bad checksum\.[\s\S]*effect +Fatal[\s\S]*╭ Bytes ─+ CRC TERM [\s\S]*000046c8/);
 });
 
 it('masks secrets in the bytes, and says that their offsets have moved', async () => {
-  const frame = await showFile(await locateAnyLog(fixturePath('etcd/kubernetes')), '29G', 70);
+  const frame = await showFile(await locateAnyLog(fixturePath('etcd/kubernetes')), '29Gx', 70);
   const hex = [...frame.matchAll(/│ [0-9a-f]{8}((?: +[0-9a-f]{2})+) {2}/g)].map(([, bytes]) => bytes).join('');
   const dumped = Buffer.from(hex.replaceAll(' ', ''), 'hex').toString('latin1');
   expect(dumped).toContain('/registry/secrets/default/db');
