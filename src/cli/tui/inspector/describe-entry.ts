@@ -139,5 +139,7 @@ export function wrapField(name: string, text: string, columns: number, style?: S
 export function wrapAndTruncate(text: string, columns: number, linesMax = Number.POSITIVE_INFINITY): readonly string[] {
   const lines = wrapParagraph(text, columns);
   if (lines.length <= linesMax) return lines;
-  return [...lines.slice(0, linesMax - 1), `${truncateToWidth(lines[linesMax - 1] ?? '', columns - 1)}…`];
+  // The last line continues into the next word, which may be a long value and would otherwise not show at all.
+  const rest = lines.slice(linesMax - 1, linesMax + 1).join(' ');
+  return [...lines.slice(0, linesMax - 1), `${truncateToWidth(rest, columns - 1)}…`];
 }
