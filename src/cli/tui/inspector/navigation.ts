@@ -43,7 +43,11 @@ export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState
 
 /** Jumps to a row, and remembers the current row, so that the user can return to it by pressing `'` twice. */
 export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowLookup): InspectorState {
-  return moveCursor({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
+  const { listRows } = computeInspectorLayout(state);
+  // The target is centred unless the rows on both sides of it are already in view.
+  const isInView = row > state.listTop && row < state.listTop + listRows - 1;
+  const listTop = isInView || listRows === 0 ? state.listTop : Math.max(0, row - Math.floor(listRows / 2));
+  return moveCursor({ ...state, listTop, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
 }
 
 export function jumpIfFound(

@@ -35,6 +35,7 @@ it('shows the members at the selected entry, and its bytes only after x', async 
 it('scrolls bytes that do not fit a panel of their own', async () => {
   const frame = await show([[1, `put a ${JSON.stringify(Array.from({ length: 199 }, (_, i) => i))}`]], 'x');
   expect(frame).toContain('J K scroll');
+  expect(frame).toMatch(/││ put "a" = \[0,1,2,.*…/);
   expect(frame).not.toContain('╭ Bytes');
 });
 
@@ -42,6 +43,12 @@ it.each([16, 50])('keeps the selected term in view on %d rows', async (rows) => 
   const entries = Array.from({ length: 30 }, (_, i) => [i + 1, 'put a b'] as const);
   for (const term of [1, 15, 30])
     expect(await show(entries, `${term}G`, rows)).toMatch(new RegExp(`> +${term} +${term} +1 +■`));
+});
+
+it.each([45, 46, 47, 60])('shows the rows on both sides of a jump to row %d', async (index) => {
+  const entries = Array.from({ length: 200 }, (_, i) => [1, `put key${i + 1} v`] as const);
+  const frame = await show(entries, `${index}G`);
+  for (const neighbour of [index - 1, index + 1]) expect(frame).toContain(`"key${neighbour}"`);
 });
 
 it('shows all bytes of damage below what it means', async () => {
