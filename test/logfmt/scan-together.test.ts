@@ -43,7 +43,7 @@ describe('checksums that are compared together', () => {
       ),
       { numRuns: scaled(300, 1_500) },
     );
-  }, 60_000);
+  });
 
   it('give the same in files of many stretches, with damage in some of them', () => {
     fc.assert(

@@ -98,7 +98,7 @@ describe('the state after any entry of a log', () => {
       }),
       { numRuns: scaled(10, 40) },
     );
-  }, 30_000);
+  });
 
   it('tells what the entry itself changed', async () => {
     await using dir = await TempDir.make();
