@@ -62,7 +62,7 @@ export class SessionMachine {
   }
 
   /** Whether a snapshot's chunks are read lazily from the mutable state, so that applying must pause meanwhile. */
-  get isSnapshotLive(): boolean {
+  get isSnapshotBlocking(): boolean {
     return this.commandSet !== undefined;
   }
 
@@ -164,9 +164,9 @@ export class SessionMachine {
     return hash;
   }
 
-  /** If `isSnapshotLive`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
+  /** If `isSnapshotBlocking`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
   listLiveChunks(): Iterable<Uint8Array> | undefined {
-    return this.isSnapshotLive ? this.#takeMachineSnapshot() : undefined;
+    return this.isSnapshotBlocking ? this.#takeMachineSnapshot() : undefined;
   }
 
   /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `canSnapshot`. */

@@ -144,8 +144,8 @@ export class Applier {
     }
   }
 
-  /** Copies a live snapshot into memory, so that applying need not wait for a disk or a slow client. */
-  async copyLiveSnapshot(chunks: Iterable<Uint8Array>): Promise<readonly Uint8Array[]> {
+  /** Copies a blocking snapshot into memory, so that applying need not wait for a disk or a slow client. */
+  async copyBlockingSnapshot(chunks: Iterable<Uint8Array>): Promise<readonly Uint8Array[]> {
     const copy: Uint8Array[] = [];
     await this.readLiveState(chunks, (chunk) => copy.push(chunk));
     return copy;

@@ -219,7 +219,7 @@ export class ClientRequests {
       });
     }
     const info = { clusterId: self.clusterId, ...position };
-    return { info, state: machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state };
+    return { info, state: machine.isSnapshotBlocking ? await applier.copyBlockingSnapshot(state) : state };
   }
 
   /** Not retried after a leader change, because the next leader may be completing the same change. */

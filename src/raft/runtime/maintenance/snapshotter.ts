@@ -20,8 +20,8 @@ const PAUSE_MS_MAX = 50;
 export interface SnapshotterDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
-  readonly applier: Pick<Applier, 'appliedBytes' | 'position' | 'copyLiveSnapshot'>;
-  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotLive' | 'snapshot' | 'stateBytes'>;
+  readonly applier: Pick<Applier, 'appliedBytes' | 'position' | 'copyBlockingSnapshot'>;
+  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotBlocking' | 'snapshot' | 'stateBytes'>;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: FreeSpace;
   readonly clusterId: string;
@@ -117,7 +117,7 @@ export class Snapshotter {
     try {
       const state = machine.snapshot();
       if (state === undefined) return;
-      const chunks = machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state;
+      const chunks = machine.isSnapshotBlocking ? await applier.copyBlockingSnapshot(state) : state;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
         // How many snapshots to retain. A callback, because a peer may start receiving the old snapshot meanwhile.

@@ -8,12 +8,12 @@ import type { StateDifference } from '../../stats.ts';
 
 const HASH_INTERVAL_ENTRIES = 1_024;
 
-/** The hashing budget. Hashing a live snapshot reads the whole state, so a larger state is hashed less often. */
+/** The hashing budget. Hashing a blocking snapshot reads the whole state, so a larger state is hashed less often. */
 const HASHED_BYTES_PER_ENTRY = 16;
 
 type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listLiveChunks'>>;
 
-/** Reads the chunks of a live snapshot, and pauses applying meanwhile so that the state does not change. */
+/** Reads the chunks of a blocking snapshot, and pauses applying meanwhile so that the state does not change. */
 interface LiveStateReader {
   readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void>;
 }
