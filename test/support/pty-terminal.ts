@@ -29,6 +29,8 @@ export interface PtyOptions {
   /** A file for standard input, in place of the terminal. */
   readonly input?: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** The `bin/run.js` of another build. */
+  readonly program?: string;
 }
 
 /** How a command left its terminal. */
@@ -52,13 +54,13 @@ export class PtyTerminal {
 
   constructor(
     args: readonly string[],
-    { columns, rows, cwd, hasJobs = false, isHangupIgnored = false, input = '', env = {} }: PtyOptions,
+    { columns, rows, cwd, hasJobs = false, isHangupIgnored = false, input = '', env = {}, program = RUN }: PtyOptions,
   ) {
     assert(existsSync(fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))), 'npm run build first');
     const { PATH = '', HOME = '', TMPDIR = '/tmp' } = process.env;
     this.#terminal = new xterm.Terminal({ cols: columns, rows, allowProposedApi: true });
     const script = `${isHangupIgnored ? 'trap "" HUP; ' : ''}${hasJobs ? SCRIPT_WITH_JOBS : SCRIPT}`;
-    this.#pty = spawn('sh', ['-c', script, 'sh', process.execPath, RUN, ...args], {
+    this.#pty = spawn('sh', ['-c', script, 'sh', process.execPath, program, ...args], {
       cols: columns,
       rows,
       name: env.TERM ?? 'xterm-256color',
