@@ -5,7 +5,7 @@ import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 import { isOutagePhase } from './failures.ts';
 import { ELECTION_MS_MAX, findLeadershipPeriods } from './interruptions.ts';
-import { findUnobservedSpans, listAllEvents, omitRemovedNodes } from './polls.ts';
+import { findUnobservedSpans, indexByTime, type ListAround, listAllEvents, omitRemovedNodes } from './polls.ts';
 
 /**
  * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
@@ -25,6 +25,7 @@ export function buildRecordedTimeline(
   const doClocksDiffer = overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'));
   const events = doClocksDiffer ? [] : listAllEvents(allOverviews);
   const leaderships = listLeaderships({ atMs: overviews.at(-1)?.atMs ?? 0, events });
+  const [listPolls, listEvents] = [indexByTime(overviews), indexByTime(events.toReversed())];
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const recordingStartMs = overviews[0]?.atMs ?? 0;
@@ -32,10 +33,10 @@ export function buildRecordedTimeline(
   const lanes = timeline.lanes.map((lane) => {
     const nodeEvents = events.filter(({ node }) => node === lane.name);
     const findStart: FindStart = (period, previous) => {
-      if (period.phase !== 'no-contact') return findOutageStart(period, lane, overviews, nodeEvents);
-      if (previous?.phase === 'leader') return Math.max(findIsolationStart(period, lane, overviews), previous.fromMs);
+      if (period.phase !== 'no-contact') return findOutageStart(period, lane, listPolls, nodeEvents);
+      if (previous?.phase === 'leader') return Math.max(findIsolationStart(period, lane, listPolls), previous.fromMs);
       if (previous?.phase !== 'down' && previous?.phase !== 'starting') return period.fromMs;
-      const restart = { fromMs: previous.fromMs, toMs: listSamples(period, lane, overviews)[0]?.atMs ?? period.fromMs };
+      const restart = { fromMs: previous.fromMs, toMs: listSamples(period, lane, listPolls)[0]?.atMs ?? period.fromMs };
       return nodeEvents.find(({ type, atMs }) => type === 'started' && isWithin(atMs, restart))?.atMs ?? period.fromMs;
     };
     const polledPeriods = lane.periods
@@ -44,16 +45,18 @@ export function buildRecordedTimeline(
     // Each pass overrides the earlier ones: a pause splits a term, and a term's end depends on the phase that follows.
     let periods = moveStarts(joinPeriods(polledPeriods), findStart);
     for (const leadership of leaderships)
-      if (leadership.node === lane.name) periods = addLeadership(periods, leadership, overviews, lane);
+      if (leadership.node === lane.name) periods = addLeadership(periods, leadership, listPolls, lane);
     for (const event of nodeEvents) periods = addPause(periods, event);
     for (const [i, leadership] of leaderships.entries())
       if (leadership.node === lane.name)
-        periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], overviews, events);
+        periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], listPolls, listEvents);
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
     return { ...lane, periods };
   });
   return { lanes: alignContactLosses(lanes, overviews), steps: timeline.steps.filter(endsAfterStart) };
 }
+
+type ListPolls = ListAround<ClusterOverview>;
 
 function isWithin(atMs: number, { fromMs, toMs }: TimeSpan): boolean {
   return atMs > fromMs && atMs <= toMs;
@@ -65,10 +68,15 @@ function replaceSpan(
   { fromMs, toMs }: TimeSpan,
   replacement: readonly PhasePeriod[],
 ): readonly PhasePeriod[] {
+  // A lane can have thousands of periods and as many replacements, so only the periods that are cut are copied.
   return joinPeriods([
-    ...periods.filter((each) => each.fromMs < fromMs).map((each) => ({ ...each, toMs: Math.min(each.toMs, fromMs) })),
+    ...periods
+      .filter((each) => each.fromMs < fromMs)
+      .map((each) => (each.toMs > fromMs ? { ...each, toMs: fromMs } : each)),
     ...replacement,
-    ...periods.filter((each) => each.toMs > toMs).map((each) => ({ ...each, fromMs: Math.max(each.fromMs, toMs) })),
+    ...periods
+      .filter((each) => each.toMs > toMs)
+      .map((each) => (each.fromMs < toMs ? { ...each, fromMs: toMs } : each)),
   ]);
 }
 
@@ -88,7 +96,7 @@ function addPause(periods: readonly PhasePeriod[], { atMs, pausedMs = 0 }: Clust
 function addLeadership(
   periods: readonly PhasePeriod[],
   { term, ...reported }: Leadership,
-  overviews: readonly ClusterOverview[],
+  listPolls: ListPolls,
   { id }: Lane,
 ): readonly PhasePeriod[] {
   const polled = periods.find((each) => each.phase === 'leader' && each.term === term);
@@ -96,10 +104,11 @@ function addLeadership(
   if (!periods.some((each) => each.fromMs <= seenAtMs && seenAtMs < each.toMs)) return periods;
   const earlierOutage = periods.findLast((each) => each.toMs <= seenAtMs && !isResponsivePhase(each.phase));
   const fromMs = Math.max(reported.fromMs, earlierOutage?.toMs ?? periods[0]?.fromMs ?? 0);
+  const polls = listPolls({ fromMs: seenAtMs, toMs: reported.toMs });
   const toMs = Math.min(
     reported.toMs,
     periods.find((each) => each.fromMs >= seenAtMs && isOutagePhase(each.phase))?.fromMs ?? reported.toMs,
-    overviews.find(({ atMs, leader }) => atMs > seenAtMs && leader !== id)?.atMs ?? reported.toMs,
+    polls.find(({ atMs, leader }) => atMs > seenAtMs && leader !== id)?.atMs ?? reported.toMs,
   );
   const period: PhasePeriod = { fromMs, toMs, phase: 'leader', term };
   return fromMs <= toMs ? replaceSpan(periods, period, [period]) : periods;
@@ -113,31 +122,26 @@ function endLeadership(
   lane: Lane,
   { term }: Leadership,
   next: Leadership | undefined,
-  overviews: readonly ClusterOverview[],
-  events: readonly ClusterEvent[],
+  listPolls: ListPolls,
+  listEvents: ListAround<ClusterEvent>,
 ): readonly PhasePeriod[] {
   const { periods } = lane;
   const position = periods.findLastIndex((each) => each.phase === 'leader' && each.term === term);
   const [led, after] = [periods[position], periods[position + 1]];
   if (led === undefined || after === undefined || next === undefined) return periods;
   const replace = (period: PhasePeriod) => replaceSpan(periods, period, [period]);
+  const events = listEvents({ fromMs: led.fromMs, toMs: next.fromMs + ELECTION_MS_MAX });
   const didSuccessorLoseContact = events.some(
     ({ type, node, atMs, leaderlessMs = 0 }) =>
       type === 'role' &&
       node === next.node &&
       node !== lane.name &&
-      atMs > led.fromMs &&
       isWithin(next.fromMs, { fromMs: atMs, toMs: atMs + leaderlessMs }),
   );
   if (didSuccessorLoseContact && after.phase === 'follower') {
-    const lostAtMs = findIsolationStart({ fromMs: Math.min(next.fromMs, led.toMs), toMs: after.toMs }, lane, overviews);
+    const lostAtMs = findIsolationStart({ fromMs: Math.min(next.fromMs, led.toMs), toMs: after.toMs }, lane, listPolls);
     // After it steps down, the node is a follower in name only, until it hears from the new leader.
-    const stepDown = events.findLast(
-      ({ type, node, atMs }) =>
-        type === 'role' &&
-        node === lane.name &&
-        isWithin(atMs, { fromMs: led.fromMs, toMs: next.fromMs + ELECTION_MS_MAX }),
-    );
+    const stepDown = events.find(({ type, node }) => type === 'role' && node === lane.name);
     const foundAtMs = stepDown === undefined ? 0 : stepDown.atMs + (stepDown.leaderlessMs ?? 0);
     // One millisecond keeps even the shortest term in the lane.
     const span = {
@@ -179,11 +183,11 @@ function isDownOrPaused(phase: Phase): boolean {
 function findOutageStart(
   period: PhasePeriod,
   lane: Lane,
-  overviews: readonly ClusterOverview[],
+  listPolls: ListPolls,
   nodeEvents: readonly ClusterEvent[],
 ): number {
   if (!isDownOrPaused(period.phase) && period.phase !== 'silent') return period.fromMs;
-  const samples = listSamples(period, lane, overviews).filter(({ node }) => node.state !== 'running');
+  const samples = listSamples(period, lane, listPolls).filter(({ node }) => node.state !== 'running');
   const firstPollAtMs = samples[0]?.atMs ?? period.fromMs;
   const election = nodeEvents.find(({ term, atMs }) => term !== undefined && atMs <= firstPollAtMs);
   const restart = nodeEvents.findLast(({ type, atMs }) => type === 'started' && atMs > period.fromMs);
@@ -197,13 +201,13 @@ function findOutageStart(
  * An isolated leader steps down only after its successor is elected, which would hide the time without writes. So its
  * leadership ends when the successor last heard from it, but not before a poll saw a follower hear from it.
  */
-function findIsolationStart(period: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): number {
+function findIsolationStart(period: TimeSpan, lane: Lane, listPolls: ListPolls): number {
   // While the node still counts as the leader, its time since the last contact is 0.
-  const samples = listSamples(period, lane, overviews).filter(({ node }) => node.lastContactMs !== 0);
+  const samples = listSamples(period, lane, listPolls).filter(({ node }) => node.lastContactMs !== 0);
   const lastHeardAtMs = findLastHeardAtMs(samples) ?? period.fromMs;
-  const lastLed = overviews.findLast(
-    ({ atMs, leader, writes }) =>
-      atMs <= (samples[0]?.atMs ?? period.fromMs) && leader === lane.id && writes !== 'refused',
+  const toMs = samples[0]?.atMs ?? period.fromMs;
+  const lastLed = listPolls({ fromMs: 0, toMs }).findLast(
+    ({ atMs, leader, writes }) => atMs <= toMs && leader === lane.id && writes !== 'refused',
   );
   if (lastLed === undefined) return period.fromMs;
   const contactsMs = lastLed.nodes.flatMap(({ id, lastContactMs }) => (id === lane.id ? [] : (lastContactMs ?? [])));
@@ -216,11 +220,15 @@ function findIsolationStart(period: TimeSpan, lane: Lane, overviews: readonly Cl
  */
 function alignContactLosses(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): readonly Lane[] {
   const leaderships = findLeadershipPeriods(lanes);
+  const leaderlessPolls = overviews.flatMap(({ atMs, leader }, i) =>
+    leader === null ? [[overviews[i - 1]?.atMs, atMs] as const] : [],
+  );
+  // A time can repeat if the clock was set back. The first poll counts, and a map keeps the last entry.
+  const pollMsByPrevious = new Map(leaderlessPolls.toReversed());
   const findStart: FindStart = ({ phase, fromMs, toMs }, previous) => {
     if (phase !== 'no-contact' || previous?.phase !== 'follower') return fromMs;
-    const poll = overviews.find((each, i) => overviews[i - 1]?.atMs === fromMs && each.leader === null);
-    const ended = poll && leaderships.findLast((each) => each.toMs > fromMs && each.toMs <= Math.min(poll.atMs, toMs));
-    return ended?.toMs ?? fromMs;
+    const untilMs = Math.min(pollMsByPrevious.get(fromMs) ?? fromMs, toMs);
+    return leaderships.findLast((each) => each.toMs > fromMs && each.toMs <= untilMs)?.toMs ?? fromMs;
   };
   return lanes.map((lane) => ({ ...lane, periods: moveStarts(lane.periods, findStart) }));
 }
@@ -243,8 +251,8 @@ interface Sample {
 }
 
 /** Lists what each poll during a period saw of a lane's node. */
-function listSamples(period: TimeSpan, lane: Lane, overviews: readonly ClusterOverview[]): readonly Sample[] {
-  return overviews
+function listSamples(period: TimeSpan, lane: Lane, listPolls: ListPolls): readonly Sample[] {
+  return listPolls(period)
     .filter(({ atMs }) => isWithin(atMs, period))
     .flatMap((overview) => {
       const node = findLaneNode(overview, lane);

@@ -1,5 +1,6 @@
 // Answers questions about the polls of a recording as a whole: when they are missing, and what they reported.
 
+import { findFirstPosition } from '../../lib/binary-search.ts';
 import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
@@ -54,6 +55,18 @@ export function listAllEvents(overviews: readonly ClusterOverview[]): readonly C
     eventsByKey.set(key, { ...event, atMs: eventsByKey.get(key)?.atMs ?? event.atMs });
   }
   return [...eventsByKey.values()].sort((a, b) => b.atMs - a.atMs);
+}
+
+/** Returns the items after the start of a span, up to its end. If they are out of order, includes their neighbors. */
+export type ListAround<T> = (span: TimeSpan) => readonly T[];
+
+/** Indexes items that are oldest first. A clock that was set back breaks that order, so searches widen by as much. */
+export function indexByTime<T extends { readonly atMs: number }>(items: readonly T[]): ListAround<T> {
+  let [latestMs, setBackMs] = [0, 0];
+  for (const { atMs } of items)
+    [latestMs, setBackMs] = [Math.max(latestMs, atMs), Math.max(setBackMs, latestMs - atMs)];
+  const findPosition = (afterMs: number) => findFirstPosition(items, ({ atMs }) => atMs > afterMs);
+  return ({ fromMs, toMs }) => items.slice(findPosition(fromMs - setBackMs), findPosition(toMs + setBackMs));
 }
 
 /** Drops nodes while they are not members, so that a removed node that exits does not count as a failure. */

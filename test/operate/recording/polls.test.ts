@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterEvent } from '../../../src/operate/health/overview.ts';
-import { findUnobservedSpans, listAllEvents } from '../../../src/operate/recording/polls.ts';
+import { findUnobservedSpans, indexByTime, listAllEvents } from '../../../src/operate/recording/polls.ts';
 import { HEALTHY } from '../../cli/tui/overviews.ts';
 
 const pauseAt = (atMs: number): ClusterEvent => ({
@@ -27,4 +27,12 @@ it.each([
   const events = Array.from({ length: count }, (_, i) => pauseAt(atMs - i));
 
   expect(findUnobservedSpans([...before, { ...HEALTHY, atMs, nodes, events }])).toMatchObject([{ isReported }]);
+});
+
+it('finds the polls of a span, even if the clock was set back', () => {
+  const listTimes = (times: readonly number[]) =>
+    indexByTime(times.map((atMs) => ({ atMs })))({ fromMs: 3, toMs: 5 }).map(({ atMs }) => atMs);
+
+  expect(listTimes([1, 2, 3, 4, 5, 6, 7])).toEqual([4, 5]);
+  expect(listTimes([3, 4, 5, 6, 1, 2, 3, 4, 5, 6]).filter((atMs) => atMs > 3 && atMs <= 5)).toEqual([4, 5, 4, 5]);
 });
