@@ -1,6 +1,7 @@
 // Looks up what a recording shows at a time, given in milliseconds since its start. A frame is one poll of the
 // cluster, a lane is one node's history, and a period is a part of a lane in which the node's state stays the same.
 
+import { findFirstPosition } from '../../../../lib/binary-search.ts';
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 
 /** Returns each node's period at `offsetMs`, or undefined if it is not a member or its state is unknown. */
@@ -35,16 +36,4 @@ export function findLastLogStates({ frames, lanes }: PageData, framePosition: nu
     }
     return null;
   });
-}
-
-/** Binary search: returns the first position at which `predicate` is true, or `items.length` if there is none. */
-function findFirstPosition<T>(items: readonly T[], predicate: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const item = items[middle];
-    if (item !== undefined && predicate(item)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
