@@ -25,6 +25,7 @@ export interface ServiceGap extends TimeSpan {
  */
 const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [ended: string, ongoing: string]>> = {
   down: ['was down', 'went down'],
+  restarted: ['restarted', 'restarted'],
   paused: ['was paused', 'was paused'],
   silent: ['did not answer', 'stopped answering'],
   starting: ['was starting', 'was starting'],
@@ -46,24 +47,28 @@ export function describeNodeFailure(
   const subject = joinWithAnd(names.toSorted().map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
     reason === 'cut-off' ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}` : '';
-  const durationText = toMs === undefined ? '' : ` ${describeDurations(failure.durationsMs)}`;
+  const durationText = toMs === undefined ? '' : ` ${describeDurations(failure)}`;
   const sentence = `${subject} ${names.length > 1 ? phrase.replace(/^was /, 'were ') : phrase}${otherSideText}${durationText}.`;
-  if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions)}`;
+  // If it is unknown when a node went down, writes may have stopped earlier than the lanes show.
+  const isStartUnknown = reason === 'restarted' && failure.durationsMs.includes(0);
+  if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions, isStartUnknown)}`;
   const span = { fromMs, toMs: toMs ?? recordingEndMs };
   // Spans that only touch count as overlapping: one poll may show both the end of a failure and its effect on writes.
   const isInterrupted = [...interruptions.refusedSpans, ...interruptions.unknownSpans].some(
     (each) => each.fromMs <= span.toMs && each.toMs >= span.fromMs,
   );
-  if (isInterrupted) return sentence;
+  if (isInterrupted || isStartUnknown) return sentence;
   const isPartitioned = reason === 'cut-off' || reason === 'no-contact';
   return `${sentence} ${isPartitioned ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
 }
 
 /** A period has no length if only one poll saw it, and no report shows when it began. */
-function describeDurations(durationsMs: readonly number[]): string {
+function describeDurations({ durationsMs, reason }: NodeFailure): string {
   const [shortestMs, longestMs] = [Math.min(...durationsMs), Math.max(...durationsMs)];
   const [shortest, longest] = [formatPreciseDuration(shortestMs), formatPreciseDuration(longestMs)];
+  if (reason === 'restarted' && shortestMs === 0) return 'after an unknown downtime';
   if (longestMs < NOTICEABLE_GAP_MS) return 'briefly';
+  if (reason === 'restarted') return `after at most ${longest} of downtime`;
   if (shortestMs < NOTICEABLE_GAP_MS) return `for up to ${longest}`;
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
 }
@@ -88,11 +93,12 @@ export function describeUnexplainedGap(
   return `${previousLeader.name} ${isStepDown ? next.message : 'lost its leadership'}. ${outcomeText}`;
 }
 
-function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions): string {
+function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions, isLowerBound = false): string {
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const interruption = refusedSpans.find((each) => overlaps(each, gap));
+  const refusal = `Writes were impossible for${isLowerBound ? ' at least' : ''}`;
   if (previousLeader === undefined && nextLeader === undefined)
-    return `Writes were impossible for ${formatPreciseDuration(toMs - fromMs)}.`;
+    return `${refusal} ${formatPreciseDuration(toMs - fromMs)}.`;
   if (nextLeader === undefined)
     return interruption === undefined
       ? 'There has been no leader since then.'
@@ -101,7 +107,7 @@ function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruption
   const verb =
     previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';
   if (interruption !== undefined)
-    return `Writes were impossible for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
+    return `${refusal} ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
 }
 

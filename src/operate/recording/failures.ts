@@ -4,11 +4,15 @@
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type LeadershipPeriod, overlaps } from './interruptions.ts';
 
 export type OutagePhase = Exclude<Phase, 'leader' | 'follower'>;
+
+/** `isRestart` marks a downtime that no poll saw. Only the node's `started` event shows it. */
+export type RecordedPeriod = PhasePeriod & { readonly isRestart?: true };
+export type RecordedPhase = Phase | 'restarted';
 
 /** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
 export interface NodeFailure {
@@ -19,7 +23,7 @@ export interface NodeFailure {
   /** The length of each node's period in its lane, in the order of `names`. */
   readonly durationsMs: readonly number[];
   /** `no-contact`: the nodes ran, but did not follow the leader. `cut-off`: their links to all others broke. */
-  readonly reason: OutagePhase | 'cut-off';
+  readonly reason: OutagePhase | 'cut-off' | 'restarted';
   /** For a partition, the number of nodes on the other side. */
   readonly otherSideCount: number;
 }
@@ -51,11 +55,12 @@ function findOutages(
   partitions: readonly Partition[],
 ): readonly NodeFailure[] {
   const otherLeaderships = leaderships.filter((leadership) => leadership.name !== name);
-  return periods.flatMap((period, i): readonly NodeFailure[] => {
+  return periods.flatMap((period: RecordedPeriod, i): readonly NodeFailure[] => {
     const { phase, fromMs, toMs } = period;
     if (!isOutagePhase(phase)) return [];
     const isOngoing = i === periods.length - 1;
     const outage = { fromMs, toMs: isOngoing ? undefined : toMs, names: [name], durationsMs: [toMs - fromMs] };
+    if (period.isRestart) return [{ ...outage, reason: 'restarted', otherSideCount: 0 }];
     const isBrief = toMs - fromMs < CONTACT_LOSS_MS_MIN;
     // A short start is the end of a restart, not a failure of its own.
     if (phase === 'starting' && isBrief && periods[i - 1]?.phase === 'down' && !isOngoing) return [];

@@ -3,14 +3,14 @@ import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/over
 import { CONTACT_TIMEOUT_MS, isResponsivePhase, type Phase, type PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
-import { isOutagePhase } from './failures.ts';
+import { isOutagePhase, type RecordedPeriod } from './failures.ts';
 import { ELECTION_MS_MAX, findLeadershipPeriods } from './interruptions.ts';
 import { findUnobservedSpans, indexByTime, type ListAround, listAllEvents, omitRemovedNodes } from './polls.ts';
 
 /**
  * Builds the timeline of a recording. Each lane shows one node's phases over time, and `steps` shows the cluster's
  * write throughput. Unlike the live timeline, this one uses later overviews to correct when each outage started,
- * and adds the pauses and leaderships that the nodes reported afterwards.
+ * and adds the pauses, restarts and leaderships that the nodes reported afterwards.
  */
 export function buildRecordedTimeline(
   intervalMs: number,
@@ -50,6 +50,7 @@ export function buildRecordedTimeline(
     for (const [i, leadership] of leaderships.entries())
       if (leadership.node === lane.name)
         periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], listPolls, listEvents);
+    for (const event of nodeEvents) if (event.type === 'started') periods = addRestart(periods, event, lane, listPolls);
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
     return { ...lane, periods };
   });
@@ -66,7 +67,7 @@ function isWithin(atMs: number, { fromMs, toMs }: TimeSpan): boolean {
 function replaceSpan(
   periods: readonly PhasePeriod[],
   { fromMs, toMs }: TimeSpan,
-  replacement: readonly PhasePeriod[],
+  replacement: readonly RecordedPeriod[],
 ): readonly PhasePeriod[] {
   // A lane can have thousands of periods and as many replacements, so only the periods that are cut are copied.
   return joinPeriods([
@@ -90,6 +91,31 @@ function addPause(periods: readonly PhasePeriod[], { atMs, pausedMs = 0 }: Clust
     term: null,
   };
   return pause.fromMs < pause.toMs ? replaceSpan(periods, pause, [pause]) : periods;
+}
+
+/** Adds a restart that no poll saw. It begins at the last contact with the node, and has no length if that is unknown. */
+function addRestart(
+  periods: readonly PhasePeriod[],
+  { node, atMs, awayMs = 0, leaderlessMs = 0 }: ClusterEvent,
+  lane: Lane,
+  listPolls: ListPolls,
+): readonly PhasePeriod[] {
+  const before = listPolls({ fromMs: 0, toMs: atMs }).findLast((each) => each.atMs <= atMs);
+  const after = listPolls({ fromMs: atMs, toMs: Number.POSITIVE_INFINITY }).find((each) => each.atMs > atMs);
+  if (!before || !after || [before, after].some((each) => findLaneNode(each, lane)?.state !== 'running'))
+    return periods;
+  const [early, report] = [before, after].map(({ events }) =>
+    events.find((each) => each.node === node && each.atMs === atMs),
+  );
+  // If another poll was the first to report the restart, the recorder's clock differs from the node's.
+  if (early !== undefined || report === undefined) return periods;
+  // Later reports lose the downtime if the peers restart too.
+  const fromMs = Math.max(before.atMs, atMs - (report.awayMs ?? awayMs));
+  const toMs = Math.min(after.atMs, atMs + leaderlessMs);
+  return replaceSpan(periods, { fromMs, toMs }, [
+    { fromMs, toMs: atMs, phase: 'down', term: null, isRestart: true },
+    { fromMs: atMs, toMs, phase: 'no-contact', term: null },
+  ]);
 }
 
 /** Adds the parts of a leadership that no poll saw, up to the node's next outage or a poll that contradicts them. */

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../src/operate/health/overview.ts';
@@ -29,4 +29,64 @@ it('does not place the events of nodes in the lanes if any poll found that their
 
   expect(findLane([])).toEqual(['follower 0-3000', 'paused 3000-5000', 'follower 5000-16000']);
   expect(findLane([skew])).toEqual(['follower 0-16000']);
+});
+
+describe('a restart between two polls', () => {
+  const START = { atMs: START_MS + 4_000, node: 'node1', type: 'started', message: 'started' } as const;
+
+  /** Builds a poll after node1 restarted, and `leader` was elected at `electedMs`. */
+  function buildLaterPoll(offsetMs: number, leader: string, electedMs: number, start: Partial<ClusterEvent>) {
+    const election = {
+      atMs: START_MS + electedMs,
+      node: `node${leader}`,
+      type: 'role',
+      message: 'won',
+      term: 9,
+    } as const;
+    const poll = buildPoll(
+      offsetMs,
+      [{ ...START, ...start }, election].toSorted((a, b) => b.atMs - a.atMs),
+    );
+    const nodes = poll.nodes.map(
+      (node) => ({ ...node, term: 9, role: node.id === leader ? 'leader' : 'follower' }) as const,
+    );
+    return { ...poll, nodes, leader, leaderForMs: offsetMs - electedMs };
+  }
+
+  it('begins when the peers last heard from the leader, even if they forget that later', () => {
+    const { lanes, story } = buildPage([
+      buildPoll(0),
+      buildLaterPoll(8_000, '2', 3_000, { awayMs: 1_300, leaderlessMs: 200 }),
+      buildLaterPoll(16_000, '2', 3_000, { leaderlessMs: 200 }),
+    ]);
+
+    expect(lanes[0]).toEqual(['leader 0-2700', 'restarted 2700-4000', 'no-contact 4000-4200', 'follower 4200-16000']);
+    expect(story).toEqual([
+      'node1 (the leader) restarted after at most 1.3 s of downtime. Writes were impossible for 0.3 s, until node2 took over.',
+    ]);
+  });
+
+  it('has an unknown downtime if no peer measured it', () => {
+    const { lanes, story } = buildPage([buildPoll(0), buildLaterPoll(8_000, '1', 4_700, { leaderlessMs: 700 })]);
+
+    expect(lanes[0]).toEqual(['leader 0-4000', 'restarted 4000-4000', 'no-contact 4000-4700', 'leader 4700-8000']);
+    expect(story).toEqual([
+      'node1 (the leader) restarted after an unknown downtime. Writes were impossible for at least 0.7 s, until node1 was re-elected.',
+    ]);
+  });
+
+  it('does not begin before a poll that saw the node running', () => {
+    const events = [{ ...START, node: 'node2', awayMs: 3_000 }];
+
+    expect(buildPage([buildPoll(0), buildPoll(2_000), buildPoll(8_000, events)]).lanes[1]).toContain(
+      'restarted 2000-4000',
+    );
+  });
+
+  it.for([
+    ['behind', [buildPoll(0, [START]), buildPoll(8_000, [START])]],
+    ['ahead', [buildPoll(0), buildPoll(8_000), buildPoll(16_000, [START])]],
+  ] as const)("is not inferred if the recorder's clock is %s", ([, polls]) => {
+    expect(buildPage(polls).story).toEqual([]);
+  });
 });

@@ -2,9 +2,9 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import { mergeBusyMachines } from '../../health/busy-machines.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
-import type { Phase } from '../../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
 import { findLaneNode } from '../../monitor/timeline/timeline.ts';
+import type { RecordedPeriod, RecordedPhase } from '../failures.ts';
 import type { RecordingHeader } from '../format.ts';
 import { findWriteInterruptions } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
@@ -43,7 +43,7 @@ export interface PageLane {
   readonly periods: readonly PagePeriod[];
 }
 
-export type PagePeriod = readonly [fromMs: number, toMs: number, phase: Phase, term: number | null];
+export type PagePeriod = readonly [fromMs: number, toMs: number, phase: RecordedPhase, term: number | null];
 
 /** A blocked link, as two positions in `lanes`: `from` cannot reach `to`. */
 export type PageBlockedLink = readonly [from: number, to: number];
@@ -67,6 +67,12 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
   const toOffsetMs = (atMs: number) => Math.min(spanMs, Math.max(0, Math.round(atMs - fromMs)));
   const toPageSpans = (spans: readonly TimeSpan[]) =>
     spans.map(({ fromMs: from, toMs }): PageSpan => [toOffsetMs(from), toOffsetMs(toMs)]);
+  const toPagePeriod = ({ fromMs: from, toMs, phase, term, isRestart }: RecordedPeriod): PagePeriod => [
+    toOffsetMs(from),
+    toOffsetMs(toMs),
+    isRestart ? 'restarted' : phase,
+    term,
+  ];
   const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
   const remarks = new InternTable<string>();
   const cuts = new InternTable<readonly PageBlockedLink[]>();
@@ -78,10 +84,7 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
     header,
     headline: buildHeadline(lanes, overviews),
     moments: buildNarrative(lanes, overviews).map(({ atMs, text }) => ({ atMs: toOffsetMs(atMs), text })),
-    lanes: lanes.map(({ name, periods }) => ({
-      name,
-      periods: periods.map(({ fromMs: from, toMs, phase, term }) => [toOffsetMs(from), toOffsetMs(toMs), phase, term]),
-    })),
+    lanes: lanes.map(({ name, periods }) => ({ name, periods: periods.map(toPagePeriod) })),
     refused: toPageSpans(refusedSpans),
     unknown: toPageSpans(unknownSpans),
     writes: collectWriteRates(steps).map(([toMs, perSecond]) => [toOffsetMs(toMs), perSecond]),

@@ -1,7 +1,7 @@
 // Labels and time formats for the HTML page of a recording. A phase is a node's state as seen from outside;
 // `no-contact` means that it runs but does not follow a leader.
 
-import type { Phase } from '../../../monitor/timeline/phase.ts';
+import type { RecordedPhase } from '../../failures.ts';
 import type { PageData } from '../page-data.ts';
 
 interface PhaseLabel {
@@ -10,11 +10,12 @@ interface PhaseLabel {
   readonly symbol: string;
 }
 
-export const PHASE_LABELS: Readonly<Record<Phase, PhaseLabel>> = {
+export const PHASE_LABELS: Readonly<Record<RecordedPhase, PhaseLabel>> = {
   leader: { name: 'leader', symbol: '★' },
   follower: { name: 'follower', symbol: '•' },
   'no-contact': { name: 'no contact', symbol: '≠' },
   down: { name: 'down', symbol: '×' },
+  restarted: { name: 'restarted', symbol: '↻' },
   paused: { name: 'paused', symbol: 'Ⅱ' },
   silent: { name: 'no answer', symbol: '?' },
   starting: { name: 'starting', symbol: '…' },
