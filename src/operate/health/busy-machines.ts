@@ -10,6 +10,7 @@ export function mergeBusyMachines({
   problems,
   nodes,
 }: Pick<ClusterOverview, 'problems' | 'nodes'>): readonly Problem[] {
+  if (problems.length === 0) return problems;
   let merged = problems;
   for (const machine of new Set(nodes.map(getMachineName))) {
     const residents = nodes.filter((node) => getMachineName(node) === machine);
