@@ -18,7 +18,13 @@ import {
   formatPreciseDuration,
   type ServiceGap,
 } from './describe-failure.ts';
-import { findNodeFailures, isOutagePhase, type NodeFailure, type OutagePhase } from './failures.ts';
+import {
+  findNodeFailures,
+  isOutagePhase,
+  type NodeFailure,
+  type OutagePhase,
+  type RecordedPeriod,
+} from './failures.ts';
 import {
   ELECTION_MS_MAX,
   findLeadershipPeriods,
@@ -248,7 +254,10 @@ function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly
 export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
   const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
   const recordedMs = (overviews.at(-1)?.atMs ?? 0) - (overviews[0]?.atMs ?? 0);
-  const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0)];
+  const isDowntimeUnknown = lanes.some(({ periods }) =>
+    periods.some((period: RecordedPeriod) => period.isRestart && getDurationMs(period) === 0),
+  );
+  const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0, isDowntimeUnknown)];
   if (unknownSpans.length > 0)
     sentences.push(
       `For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, write availability is unknown.`,
@@ -260,9 +269,10 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   return sentences.join(' ');
 }
 
-function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean): string {
+function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean, isLowerBound: boolean): string {
   if (durationsMs.length === 0)
-    return hasUnknownSpans ? 'As far as is known, writes were always possible.' : 'Writes were always possible.';
+    return `${hasUnknownSpans || isLowerBound ? 'As far as is known, writes' : 'Writes'} were always possible.`;
+  if (isLowerBound) return `Writes were impossible for at least ${formatPreciseDuration(sum(durationsMs))}.`;
   const longestNote = ` in total, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
   return `Writes were impossible for ${formatPreciseDuration(sum(durationsMs))}${durationsMs.length > 1 ? longestNote : ''}.`;
 }

@@ -14,8 +14,12 @@ function buildPoll(offsetMs: number, events: readonly ClusterEvent[] = []): Clus
 }
 
 function buildPage(overviews: readonly ClusterOverview[]) {
-  const { lanes, moments } = buildPageData({ version: '0.3.0', intervalMs: 8_000, utcOffsetMinutes: 0 }, overviews);
+  const { headline, lanes, moments } = buildPageData(
+    { version: '0.3.0', intervalMs: 8_000, utcOffsetMinutes: 0 },
+    overviews,
+  );
   return {
+    headline,
     lanes: lanes.map(({ periods }) => periods.map(([fromMs, toMs, phase]) => `${phase} ${fromMs}-${toMs}`)),
     story: moments.slice(1, -1).map(({ text }) => text),
   };
@@ -67,8 +71,12 @@ describe('a restart between two polls', () => {
   });
 
   it('has an unknown downtime if no peer measured it', () => {
-    const { lanes, story } = buildPage([buildPoll(0), buildLaterPoll(8_000, '1', 4_700, { leaderlessMs: 700 })]);
+    const { headline, lanes, story } = buildPage([
+      buildPoll(0),
+      buildLaterPoll(8_000, '1', 4_700, { leaderlessMs: 700 }),
+    ]);
 
+    expect(headline).toContain('Writes were impossible for at least 0.7 s.');
     expect(lanes[0]).toEqual(['leader 0-4000', 'restarted 4000-4000', 'no-contact 4000-4700', 'leader 4700-8000']);
     expect(story).toEqual([
       'node1 (the leader) restarted after an unknown downtime. Writes were impossible for at least 0.7 s, until node1 was re-elected.',
