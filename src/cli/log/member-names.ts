@@ -2,12 +2,10 @@ import { resolve } from 'node:path';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { readLogIdentity } from '../../inspect/source/node-identity.ts';
+import { RANDOM_ID_MIN } from '../../operate/local/cluster-file.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { parseClusterFlags } from '../cluster/cluster-flags.ts';
 import { findLocalCluster } from './find-log.ts';
-
-/** `raft cluster` generates random ids from here up. Smaller ids, such as 1, recur in unrelated clusters. */
-const RANDOM_ID_MIN = 2 ** 63;
 
 /**
  * Adds the names of a log's own node, of the cluster around it, and of the cluster that the command line selects, from
@@ -23,6 +21,7 @@ export async function loadMemberNames(location: LogLocation, members = new Membe
   for (const dir of [parseClusterFlags(process.argv.slice(2)).dir, ...outerDirs]) {
     const cluster = await findLocalCluster(dir).catch(() => undefined);
     if (cluster === undefined) continue;
+    // Small ids, such as 1, recur in unrelated clusters.
     for (const { id, name } of [...cluster.removed, ...cluster.nodes])
       if (cluster.clusterId === identity?.clusterId || Number(id) >= RANDOM_ID_MIN) members.names.set(id, name);
   }

@@ -125,9 +125,11 @@ export function selectNodes(cluster: Cluster, names: readonly string[]): readonl
   return [...new Set(selected)];
 }
 
-/** Returns a random id of at least 2^63. A double cannot hold such an id, so tools that round ids fail visibly. */
+/** Generated ids are at least this large. A double cannot hold them, so tools that round ids fail visibly. */
+export const RANDOM_ID_MIN: bigint = 1n << 63n;
+
 export function generateNodeId(): string {
-  return (randomBytes(8).readBigUInt64LE() | (1n << 63n)).toString();
+  return (randomBytes(8).readBigUInt64LE() | RANDOM_ID_MIN).toString();
 }
 
 async function lockForEdit(dir: string): Promise<HeldLock> {
