@@ -38,7 +38,7 @@ await withCluster(3, async ({ dir }) => {
   writeLargeLog(log, 1_000);
   const screens: readonly Screen[] = [
     { name: 'top', args: ['top', '--dir', dir], matchRow: (row) => new RegExp(`> *node${row} `) },
-    { name: 'log inspect', args: ['log', 'inspect', log], matchRow: (row) => new RegExp(`>.* put "key${row}" `) },
+    { name: 'log inspect', args: ['log', 'inspect', log], matchRow: (row) => new RegExp(`>.* put +"key${row}" `) },
   ];
   console.log(`medians of ${rounds} rounds, node ${process.version}: this build, the other one, and the ratio`);
   for (const screen of screens) for (const size of SIZES) await compare(screen, size);

@@ -13,6 +13,7 @@ import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
+import { alignCommands, colourCommand } from './command-style.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { renderMinimap } from './log-map.ts';
@@ -82,6 +83,9 @@ function chooseColumns({ chosenFormat, screenMetrics, indexName }: InspectorStat
 
 const COLUMN_GAP = '  ';
 
+/** The largest share of a wide list that keys are padded to. */
+const KEY_COLUMN_FRACTION = 0.32;
+
 /** Damage keeps its colour when it is selected. */
 const DAMAGE_BADGES = { fatal: 'alarm', note: 'warning' } as const;
 
@@ -91,7 +95,7 @@ export function renderEntryList(
   log: RowLookup,
   contents: readonly RowContent[],
 ): readonly Line[] {
-  const { listRows: height, listColumns } = computeInspectorLayout(state);
+  const { listRows: height, listColumns, isWide } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
   const visibleRows = Array.from({ length: visibleCount }, (_, i) => {
     const row = log.getRow(state.listTop + i);
@@ -104,13 +108,15 @@ export function renderEntryList(
     const widestText = column.formatWidest?.(extent) ?? '';
     return Math.max(column.widthMin, column.title.length, ...[widestText, ...texts].map(({ length }) => length));
   });
-  const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'dim'));
-  const previews = highlightMatches(
+  const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'bold'));
+  const commands = highlightMatches(
     visibleRows.map(({ row, content }) =>
       dropLeadingColumns(row.type === 'entry' ? renderPreview(row, content) : [], state.commandScrollColumns),
     ),
     state.pattern,
   );
+  const isAligned = isWide && state.commandScrollColumns === 0;
+  const previews = isAligned ? alignCommands(commands, Math.floor(listColumns * KEY_COLUMN_FRACTION)) : commands;
   const minimap = renderMinimap(log, state.cursor, height);
   const markedRows = new Set(state.marks.values());
   const lines = visibleRows.map(({ number, row, content }, position): Line => {
@@ -128,7 +134,7 @@ export function renderEntryList(
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
-  return [[span(' '), ...heading, span(formatCommandTitle(state), 'dim')], ...lines];
+  return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
@@ -170,19 +176,7 @@ function renderPreview(row: IndexedEntry, content: RowContent | undefined): read
   if (row.isOverwritten === true) return [span('overwritten: ', 'note'), span(preview || kind, 'dim')];
   if (kind === 'noop') return [span(preview || 'noop', 'term'), span(preview ? '' : ' (new leader)', 'dim')];
   if (kind === 'unknown') return [span('unknown ', 'note'), span(preview)];
-  return kind === 'configuration' ? [span(preview || kind, 'term')] : colourVerb(preview);
-}
-
-const VERB_STYLES: readonly (readonly [verb: RegExp, style: Style])[] = [
-  [/^(?:put|cas|set)(?= )/, 'added'],
-  [/^delete(?= )/, 'removed'],
-  [/^(?:stop reservation|lock|unlock|grant|release|revoke|expire)(?= )/, 'kind'],
-];
-
-function colourVerb(text: string): Line {
-  const [pattern, style] = VERB_STYLES.find(([verb]) => verb.test(text)) ?? [];
-  const verb = pattern?.exec(text)?.[0] ?? '';
-  return [span(verb, style), span(text.slice(verb.length))];
+  return kind === 'configuration' ? [span(preview || kind, 'term')] : colourCommand(preview);
 }
 
 function padCell(text: string, { align }: Column, width: number): string {

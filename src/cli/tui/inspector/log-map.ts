@@ -43,10 +43,12 @@ export function renderTerms(log: RowLookup, cursor: number, { rows, columns }: T
   const rowCountMax = Math.max(...terms.map(({ from, to }) => to - from));
   const lines = terms.map(({ from, to, cells }) => {
     const isSelected = cursor >= from && cursor < to;
+    const isDamaged = log.hasDamage(from, to);
+    const barStyle = isDamaged ? 'removed' : isSelected ? 'term' : 'dim';
     return [
       span(`${isSelected ? '>' : ' '} ${formatCells(cells)}  `, isSelected ? 'bold' : 'plain'),
-      span('■'.repeat(Math.ceil((barWidth * (to - from)) / rowCountMax)), isSelected ? 'term' : 'dim'),
-      span(log.hasDamage(from, to) ? ' damaged' : '', 'fatal'),
+      span('■'.repeat(Math.ceil((barWidth * (to - from)) / rowCountMax)), barStyle),
+      span(isDamaged ? ' damaged' : '', 'fatal'),
     ];
   });
   return lines.length === 0 ? [] : [line(`  ${formatCells(headings)}`, 'dim'), ...lines];
