@@ -27,23 +27,24 @@ import { highlightMatches } from './highlight.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
-import { isSameRow } from './list-view.ts';
+import { getDamageStyle, isSameRow } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
   readonly title: string;
-  /** The place of the row in its file, if a hex dump is shown. */
+  /** The place of the row in its file, if `lines` has a hex dump. */
   readonly location?: string;
   readonly lines: readonly Line[];
   /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;
   readonly format: DetailFormat;
   /** The hex dump, if it has a panel of its own in the rows that `lines` leaves free. */
-  readonly dump?: { readonly lines: readonly Line[]; readonly legend: Line };
+  readonly dump?: { readonly lines: readonly Line[]; readonly legend: Line; readonly location: string };
 }
 
 /** Most entries fit in this many rows, so the panel below them stays in place while the cursor moves. */
-const DETAIL_ROWS_MIN = 10;
+export const DETAIL_ROWS_MIN = 12;
+const DAMAGE_PLACE_ROWS_MIN = 10;
 
 const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('INDEX ', 'index'), span('SIZE', 'size')];
 
@@ -68,9 +69,8 @@ export function renderDetailPane(
   const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length);
   // A dump in its own panel does not scroll, so all of it must fit.
   if (canSplit && format === 'hex' && body.lineCount > 0 && body.lineCount <= rows - upperRows - PANEL_FRAME.rows) {
-    const lines = Array.from({ length: upperRows }, (_, i) => headerLines[i] ?? EMPTY_LINE);
-    const dump = { lines: body.renderRange(0, body.lineCount), legend: isFrame ? FRAME_LEGEND : [] };
-    return { title, location, lines, lineCount: upperRows, format, dump };
+    const dump = { lines: body.renderRange(0, body.lineCount), legend: isFrame ? FRAME_LEGEND : [], location };
+    return { title, lines: headerLines, lineCount: headerLines.length, format, dump };
   }
   const lineCount = headerLines.length + body.lineCount;
   const firstLine = Math.max(0, Math.min(state.detailTop, lineCount - rows));
@@ -147,11 +147,11 @@ function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string
   const { rows, columns } = size;
   const command = wrapShellCommand(`raft log verify ${quoteShellArg(name)}   # shows what to do`, columns);
   const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.`, columns, 'bold');
-  const effect = wrapField('effect', describeDamageEffect(row), columns);
+  const effect = wrapField('effect', describeDamageEffect(row), columns, getDamageStyle(row));
   const advice = command.map((text) => line(text, 'kind'));
   const place = [renderField('offset', `${row.offset}`), renderField('size', pluralize(row.length, 'byte'))];
   // A low pane needs its rows for the dump.
-  const fields = rows < DETAIL_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
+  const fields = rows < DAMAGE_PLACE_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
   const headerLines = [...headline, ...fields, ...advice];
   const isFrame = row.isOneFrame === true && row.segment.format === undefined;
   return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, isFrame), isFrame };

@@ -12,7 +12,7 @@ import { type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } fr
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
 import { renderNamedMembers } from './describe-entry.ts';
-import { type DetailPane, renderDetailPane } from './detail-view.ts';
+import { DETAIL_ROWS_MIN, type DetailPane, renderDetailPane } from './detail-view.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
@@ -30,6 +30,8 @@ type PanelContent = Parameters<typeof Panel>[0];
 
 /** The largest share of a wide screen's height that the members take, and likewise the terms. */
 const OVERVIEW_FRACTION = 0.16;
+
+const STATE_PREVIEW_ROWS_MIN = 4;
 
 /** Everything on the screen as plain data, so that an unchanged screen is recognized and not laid out again. */
 export interface InspectorView {
@@ -65,10 +67,11 @@ export function renderInspectorScreen({ size, helpTop, isWide, list, details, ..
 export function buildInspectorView(state: InspectorState, data: InspectorData): InspectorView {
   const { size, helpTop, cursor } = state;
   const { pane, isWide, side } = computeInspectorLayout(state);
-  const { detail, kvPane, overviews = [] } = renderPanes(state, data);
+  const { detail, kvPane, overviews = [], spareRows = 0 } = renderPanes(state, data);
   const sideSize = isWide ? { height: side.rows + PANEL_FRAME.rows } : { width: side.columns + PANEL_FRAME.columns };
   const sides = kvPane ? [{ ...buildKvPanel(kvPane), ...sideSize }] : overviews;
-  const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor)) : []), ...sides];
+  const lower = detail?.dump ? buildDumpPanel(detail.dump) : buildStatePreview(data, { ...side, rows: spareRows });
+  const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower) : []), ...sides];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
   return { size, helpTop, isWide, list, details, ...renderStatusBar(state) };
 }
@@ -79,30 +82,49 @@ function renderPanes(state: InspectorState, data: InspectorData) {
   const canSplit = isWide && state.stateView === undefined;
   const overviews = canSplit && state.indexName === 'index' ? buildOverviews(state, data) : [];
   const rows = overviews.reduce((free, { height }) => free - height, detailRows);
+  const detail = columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns, canSplit });
+  const kvState = state.stateView && data.kvState;
   return {
-    detail: columns === 0 ? undefined : renderDetailPane(state, data.log, data, { rows, columns, canSplit }),
-    kvPane: data.kvState && renderKvPane(data.kvState, { ...side, top: state.detailTop, hasDetail: columns > 0 }),
+    detail,
+    kvPane: kvState && renderKvPane(kvState, { ...side, top: state.detailTop, hasDetail: columns > 0 }),
     overviews,
+    spareRows: canSplit ? rows - Math.max(DETAIL_ROWS_MIN, detail?.lineCount ?? 0) - PANEL_FRAME.rows : 0,
   };
 }
 
-function buildKvPanel({ title, lines, lineCount }: KvPane): PanelContent {
-  const hiddenCount = lineCount - lines.length;
-  const scrollHint = hiddenCount > 0 ? `${formatCountWithNoun(hiddenCount, 'more line')}: J K scroll` : '';
-  return { title: line(title, 'bold'), children: lines, footer: line(scrollHint, 'dim') };
+/** Builds a panel of the state for the rows that a short entry leaves free. It does not scroll. */
+function buildStatePreview({ kvState }: InspectorData, size: TerminalSize): PanelContent | undefined {
+  const shown = kvState?.type === 'replaying' ? kvState.previous : kvState;
+  if (shown === undefined || size.rows < STATE_PREVIEW_ROWS_MIN) return undefined;
+  const { title, lines, lineCount } = renderKvPane(shown, { ...size, top: 0, hasDetail: true });
+  const footer = line(lineCount > lines.length ? 'press s to scroll' : '', 'dim');
+  return { title: line(title, 'bold'), children: lines, footer };
 }
 
-function buildDetailPanels(detail: DetailPane, row: IndexedRow | undefined): readonly PanelContent[] {
-  const { title, lines, lineCount, location = '', dump } = detail;
+function buildDumpPanel({ lines, legend, location }: NonNullable<DetailPane['dump']>): PanelContent {
+  return { title: line('Bytes', 'bold'), titleRight: legend, footer: line(location, 'dim'), children: lines };
+}
+
+function buildKvPanel({ title, lines, lineCount }: KvPane): PanelContent {
+  return { title: line(title, 'bold'), children: lines, footer: renderScrollHint(lineCount - lines.length) };
+}
+
+function renderScrollHint(hiddenCount: number): Line {
+  return line(hiddenCount > 0 ? `${formatCountWithNoun(hiddenCount, 'more line')}: J K scroll` : '', 'dim');
+}
+
+/** Builds the panel of the selected row. If there is a `lower` panel, that one takes the free rows. */
+function buildDetailPanels(
+  detail: DetailPane,
+  row: IndexedRow | undefined,
+  lower: PanelContent | undefined,
+): readonly PanelContent[] {
+  const { title, lines, lineCount, location = '' } = detail;
   const tone = row?.type === 'damage' ? getDamageStyle(row) : 'dim';
   const panel = { title: line(title, tone === 'dim' ? 'bold' : tone), tone, children: lines } as const;
-  const footer = line(location, 'dim');
-  const scrollHint = line(lineCount > lines.length ? `J K scroll ${lineCount} lines` : '', 'dim');
-  if (dump === undefined) return [{ ...panel, footer, titleRight: scrollHint }];
-  return [
-    { ...panel, height: lines.length + PANEL_FRAME.rows },
-    { title: line('Bytes', 'bold'), titleRight: dump.legend, footer, children: dump.lines },
-  ];
+  const scrollHint = renderScrollHint(lineCount - lines.length);
+  if (lower === undefined) return [{ ...panel, footer: line(location, 'dim'), titleRight: scrollHint }];
+  return [{ ...panel, height: Math.max(DETAIL_ROWS_MIN, lines.length) + PANEL_FRAME.rows }, lower];
 }
 
 /** Builds the panels of the members at the selected row and of the terms, each as high as its content. */

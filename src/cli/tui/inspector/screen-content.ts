@@ -9,11 +9,11 @@ import {
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
+import type { KvState } from './state-loader.ts';
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
@@ -53,7 +53,7 @@ export async function readScreenContent(
 export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
-  readonly kvState: StateLookupResult | undefined;
+  readonly kvState: KvState | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
   /** The name of the log, for the title. */

@@ -3,16 +3,23 @@ import { type StateLookupResult, StateTimeline, type TimelineOptions } from '../
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
+import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';
 
-/** Provides the key-value state after the selected entry. Replays the log only once the user opens that view. */
+/** A log of at most this many entries is replayed without being asked, if there is room for the state. */
+const PREVIEW_ENTRIES_MAX = 100_000;
+
+/** During a replay, a preview keeps showing the `previous` state, so that its panel does not blink. */
+export type KvState = StateLookupResult & { readonly previous?: StateLookupResult | undefined };
+
+/** Provides the key-value state after the selected entry. */
 export class KvStateLoader {
   readonly #location: LogLocation;
   readonly #rows: RowLookup;
   readonly #options: TimelineOptions;
   /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
+  #lastPreview: StateLookupResult | undefined;
 
   constructor(location: LogLocation, rows: RowLookup, options: TimelineOptions) {
     this.#location = location;
@@ -21,9 +28,25 @@ export class KvStateLoader {
   }
 
   /** Returns the state after the selected row, the replay's progress, or a refusal; undefined if the view is hidden. */
-  getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
-    const { detailRows } = computeInspectorLayout(inspectorState);
-    if (inspectorState.stateView === undefined || detailRows === 0) return undefined;
+  getKvState(inspectorState: InspectorState): KvState | undefined {
+    const { detailRows, isWide } = computeInspectorLayout(inspectorState);
+    if (inspectorState.stateView !== undefined && detailRows > 0) return this.#lookUpState(inspectorState);
+    return isWide ? this.#previewState(inspectorState) : undefined;
+  }
+
+  /** Returns the state only if it is known and cheap: the log is short, and needs no snapshot, which may be large. */
+  #previewState(inspectorState: InspectorState): KvState | undefined {
+    const [{ firstIndex = 1n }] = this.#location.segments;
+    const isCheap = firstIndex === 1n && this.#rows.readCount <= PREVIEW_ENTRIES_MAX;
+    // A custom machine would replay the entire log for each step backward.
+    if (!isCheap || !areRowsLoaded(inspectorState) || this.#options.machine !== undefined) return undefined;
+    const result = this.#lookUpState(inspectorState);
+    if (result.type === 'replaying') return { ...result, previous: this.#lastPreview };
+    this.#lastPreview = result.type === 'state' ? result : undefined;
+    return this.#lastPreview;
+  }
+
+  #lookUpState(inspectorState: InspectorState): StateLookupResult {
     const row = findRow(this.#rows, inspectorState.cursor);
     if (row === undefined) return { type: 'refused', reason: 'The log has no entries.' };
     if (row.type === 'damage') {

@@ -4,7 +4,7 @@ import type { StateExcerpt } from '../../../inspect/replay/undoable-state.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { type Line, line, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import type { DetailPane } from './detail-view.ts';
 import { formatCountWithNoun } from './list-view.ts';
 
@@ -83,10 +83,13 @@ function renderKvContents(
 function renderKeyValueLines({ items, changes }: Omit<StateExcerpt, 'keyCount'>, separator: string): readonly Line[] {
   const changed = new Set(changes.map(({ key }) => key));
   return items.map(({ key, value }) =>
-    line(
-      escapeControlCharacters(`${changed.has(key) ? '*' : ' '} ${key}${separator}${value}`),
-      changed.has(key) ? 'note' : 'plain',
-    ),
+    changed.has(key)
+      ? line(escapeControlCharacters(`* ${key}${separator}${value}`), 'note')
+      : [
+          span(escapeControlCharacters(`  ${key}`), 'kind'),
+          span(separator, 'dim'),
+          span(escapeControlCharacters(value)),
+        ],
   );
 }
 

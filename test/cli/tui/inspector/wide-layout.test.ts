@@ -32,6 +32,39 @@ it('shows the members at the selected entry, and its bytes only after x', async 
   expect(frame.match(/│ voter +\d/g)).toHaveLength(2);
 });
 
+it('shows the state in the rows that a short entry leaves free', async () => {
+  const longValue = JSON.stringify(Array.from({ length: 99 }, (_, i) => i));
+  const entries = ['put a 1', 'put b 2', 'put a 3', `put c ${longValue}`].map((text) => [1, text] as const);
+  expect(await show(entries, 'j')).toMatch(/╭ State after index 2: 2 keys [\s\S]*│ {3}a = 1 [\s\S]*│ \* b = 2 /);
+  expect(await show(entries, 'G')).not.toContain('╭ State');
+});
+
+it('replays no long log without being asked', async () => {
+  const entries = Array.from({ length: 100_001 }, () => [1, 'put a b'] as const);
+  expect(await show(entries, 'j')).not.toContain('╭ State');
+});
+
+it('shows no state after damage, and no message in its place', async () => {
+  await using dir = await TempDir.make();
+  const frames = encodeFrames(entriesOf([1, 2, 3].map((i) => [1, `put a ${i}`])));
+  const path = await dir.write('log', frames.fill(0xff, frames.length / 3, frames.length / 3 + 4));
+  expect(await showFile(path, 'g')).toContain('╭ State after index 1');
+  expect(await showFile(path, 'G')).not.toMatch(/╭ (No state|State)/);
+});
+
+it('aligns keys and values, by their width on the screen, and keeps what a search matches', async () => {
+  const commands = ['put a 1', 'delete a', 'put 日本 2', `put ${'k'.repeat(40)} 3`];
+  await using dir = await TempDir.make();
+  const path = await dir.write('log', encodeFrames(entriesOf(commands.map((text) => [1, text]))));
+  const inspector = await Inspected.open(path, { columns: 160, rows: 50 });
+  onTestFinished(() => inspector.close());
+  await inspector.press('/t "a" = "1<enter>');
+  const rows = ['put    "a"      = "1"', 'delete "a"', 'put    "日本"   = "2"', `put    "${'k'.repeat(40)}" = "3"`];
+  for (const row of rows) expect(inspector.frame).toContain(`1  ${row}`);
+  const matched = inspector.lines[1]?.filter(({ style }) => style === 'match').map(({ text }) => text);
+  expect(matched?.join('')).toBe('t    "a"      = "1');
+});
+
 it('scrolls bytes that do not fit a panel of their own', async () => {
   const frame = await show([[1, `put a ${JSON.stringify(Array.from({ length: 199 }, (_, i) => i))}`]], 'x');
   expect(frame).toContain('J K scroll');
