@@ -165,7 +165,7 @@ export class SessionMachine {
   }
 
   /** If `isSnapshotBlocking`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
-  listLiveChunks(): Iterable<Uint8Array> | undefined {
+  listBlockingChunks(): Iterable<Uint8Array> | undefined {
     return this.isSnapshotBlocking ? this.#takeMachineSnapshot() : undefined;
   }
 

@@ -67,7 +67,7 @@ export class Applier {
   #commitIndex: LogIndex;
   #isApplying = false;
   #isStopped = false;
-  /** The number of `readLiveState` calls in progress. No entry is applied until it is 0. */
+  /** The number of `readBlockingSnapshot` calls in progress. No entry is applied until it is 0. */
   #liveReaderCount = 0;
 
   constructor(
@@ -127,7 +127,7 @@ export class Applier {
    * Passes `chunks`, which lazily read the machine's mutable state, to `onChunk`. Applying pauses meanwhile, but
    * heartbeats and replication go on. A small state is read synchronously. Errors: `stopping`, and those of `chunks`.
    */
-  async readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
+  async readBlockingSnapshot(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
     this.#liveReaderCount++;
     try {
       let bytesSinceYield = 0;
@@ -147,7 +147,7 @@ export class Applier {
   /** Copies a blocking snapshot into memory, so that applying need not wait for a disk or a slow client. */
   async copyBlockingSnapshot(chunks: Iterable<Uint8Array>): Promise<readonly Uint8Array[]> {
     const copy: Uint8Array[] = [];
-    await this.readLiveState(chunks, (chunk) => copy.push(chunk));
+    await this.readBlockingSnapshot(chunks, (chunk) => copy.push(chunk));
     return copy;
   }
 

@@ -73,7 +73,7 @@ function replayCommands(type: MachineType, { start, entries, ends }: CommandEvid
   const compareNodes = (index: number) => {
     for (const [name, { info, state }] of ends) {
       if (info.index !== index) continue;
-      const replayedState = concatBytes([...(machine.listLiveChunks() ?? [])]);
+      const replayedState = concatBytes([...(machine.listBlockingChunks() ?? [])]);
       if (areBytesEqual(decodeSessionSnapshot(state).machineSnapshot, replayedState)) differingNodes.delete(name);
     }
   };

@@ -11,11 +11,11 @@ const HASH_INTERVAL_ENTRIES = 1_024;
 /** The hashing budget. Hashing a blocking snapshot reads the whole state, so a larger state is hashed less often. */
 const HASHED_BYTES_PER_ENTRY = 16;
 
-type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listLiveChunks'>>;
+type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listBlockingChunks'>>;
 
 /** Reads the chunks of a blocking snapshot, and pauses applying meanwhile so that the state does not change. */
-interface LiveStateReader {
-  readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void>;
+interface BlockingSnapshotReader {
+  readBlockingSnapshot(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void>;
 }
 
 const RETAINED_HASHES_MAX = 1_024;
@@ -51,18 +51,22 @@ export class StateHashes {
     return [...this.#differences.values()];
   }
 
-  onEntryApplied(index: LogIndex, reader?: LiveStateReader): void {
+  onEntryApplied(index: LogIndex, reader?: BlockingSnapshotReader): void {
     if (index % this.#intervalEntries !== 0) return;
-    const liveChunks = this.#machine.listLiveChunks?.();
-    if (liveChunks === undefined || reader === undefined) this.#record(index, this.#machine.hash());
-    else void this.#hashLiveState(index, liveChunks, reader);
+    const blockingChunks = this.#machine.listBlockingChunks?.();
+    if (blockingChunks === undefined || reader === undefined) this.#record(index, this.#machine.hash());
+    else void this.#hashBlockingSnapshot(index, blockingChunks, reader);
   }
 
-  async #hashLiveState(index: LogIndex, chunks: Iterable<Uint8Array>, reader: LiveStateReader): Promise<void> {
+  async #hashBlockingSnapshot(
+    index: LogIndex,
+    chunks: Iterable<Uint8Array>,
+    reader: BlockingSnapshotReader,
+  ): Promise<void> {
     let hash = INITIAL_HASH;
     let bytes = 0;
     try {
-      await reader.readLiveState(chunks, (chunk) => {
+      await reader.readBlockingSnapshot(chunks, (chunk) => {
         hash = hashBytes(hash, chunk);
         bytes += chunk.length;
       });
