@@ -25,7 +25,7 @@ it(
       const place = flipByte(node, dice);
       await writers.more(20);
       cluster.restart(node, ['--machine', 'kv', '--peers', cluster.peers]);
-      await eventually(`${node.name} is a voter again, after damage to ${place}`, async () => {
+      await eventually(`${node.name} is a voter again, after damage to ${place} (SEED=${SEED})`, async () => {
         const { members, lastApplied } = await cluster.client.status(node.url);
         const leader = await cluster.client.status((await cluster.leader()).url);
         const isVoter = members.some(({ id, part }) => id === node.id && part === 'voter');
