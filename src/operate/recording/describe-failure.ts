@@ -1,3 +1,4 @@
+import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
@@ -67,8 +68,9 @@ function describeDurations({ durationsMs, reason }: NodeFailure): string {
   const [shortestMs, longestMs] = [Math.min(...durationsMs), Math.max(...durationsMs)];
   const [shortest, longest] = [formatPreciseDuration(shortestMs), formatPreciseDuration(longestMs)];
   if (reason === 'restarted' && shortestMs === 0) return 'after an unknown downtime';
+  if (reason === 'restarted')
+    return `after at most ${formatPreciseDuration(Math.max(longestMs, NOTICEABLE_GAP_MS))} of downtime`;
   if (longestMs < NOTICEABLE_GAP_MS) return 'briefly';
-  if (reason === 'restarted') return `after at most ${longest} of downtime`;
   if (shortestMs < NOTICEABLE_GAP_MS) return `for up to ${longest}`;
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
 }
@@ -93,21 +95,24 @@ export function describeUnexplainedGap(
   return `${previousLeader.name} ${isStepDown ? next.message : 'lost its leadership'}. ${outcomeText}`;
 }
 
-function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions, isLowerBound = false): string {
+function describeGapOutcome(
+  gap: ServiceGap,
+  { refusedSpans, unknownSpans }: WriteInterruptions,
+  isStartUnknown = false,
+): string {
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
-  const interruption = refusedSpans.find((each) => overlaps(each, gap));
-  const refusal = `Writes were impossible for${isLowerBound ? ' at least' : ''}`;
+  const refusedMs = sum(refusedSpans.filter((each) => overlaps(each, gap)).map((each) => each.toMs - each.fromMs));
+  const isPartlyUnknown = unknownSpans.some((each) => overlaps(each, gap));
+  const refusal = `Writes were impossible for${isStartUnknown || isPartlyUnknown ? ' at least' : ''}`;
   if (previousLeader === undefined && nextLeader === undefined)
     return `${refusal} ${formatPreciseDuration(toMs - fromMs)}.`;
   if (nextLeader === undefined)
-    return interruption === undefined
-      ? 'There has been no leader since then.'
-      : 'Writes have been impossible since then.';
+    return refusedMs === 0 ? 'There has been no leader since then.' : 'Writes have been impossible since then.';
   const { name } = nextLeader;
   const verb =
     previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';
-  if (interruption !== undefined)
-    return `${refusal} ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
+  if (refusedMs > 0) return `${refusal} ${formatPreciseDuration(refusedMs)}, until ${name} ${verb}.`;
+  if (isPartlyUnknown || isStartUnknown) return `${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
 }
 

@@ -36,6 +36,7 @@ export function findWriteInterruptions(
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
+  const blindSpans = [...unreportedSpans, ...leaderless.filter((span) => isUnseenElection(span, overviews))];
   // If the entire machine stalls, no poll sees it, and the leader keeps its term. Only its lane shows the pause.
   const leaderPauses = lanes.flatMap(({ name, periods }) =>
     periods
@@ -46,18 +47,26 @@ export function findWriteInterruptions(
   return {
     refusedSpans: mergeOverlapping(
       [...leaderless, ...leaderPauses, ...findRefusedSpans(overviews, leaderships)].filter(
-        (span) => !unreportedSpans.some((each) => overlaps(each, span)),
+        (span) => !blindSpans.some((each) => overlaps(each, span)),
       ),
     ).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS),
     unknownSpans: mergeOverlapping([
       ...unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
-      ...unreportedSpans,
+      ...blindSpans,
     ]),
   };
 }
 
 export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.fromMs < b.toMs && b.fromMs < a.toMs;
+}
+
+/** etcd does not report when it elected a leader, so only a poll during a leaderless span shows that writes stopped. */
+function isUnseenElection({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
+  return (
+    overviews[0]?.system !== undefined &&
+    !overviews.some(({ atMs, writes }) => atMs >= fromMs && atMs < toMs && writes !== 'accepted')
+  );
 }
 
 function findLeaderlessSpans(

@@ -1,3 +1,4 @@
+import { getNodeLabel } from '../health/describe-overview.ts';
 import { type Leadership, listLeaderships, type TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { CONTACT_TIMEOUT_MS, isResponsivePhase, type Phase, type PhasePeriod } from '../monitor/timeline/phase.ts';
@@ -21,10 +22,13 @@ export function buildRecordedTimeline(
   const isStale = ({ atMs }: ClusterOverview) =>
     unobservedSpans.some(({ toMs }, i) => toMs === atMs && unobservedSpans[i + 1]?.fromMs !== atMs);
   const overviews = omitRemovedNodes(allOverviews).filter((each, i, all) => i === all.length - 1 || !isStale(each));
-  // Events carry the time of the node's clock, so they fit the polls only if the clocks agree.
+  // Events carry the time of the node's clock, so they can correct the polls only if the clocks agree.
   const doClocksDiffer = overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'));
   const events = doClocksDiffer ? [] : listAllEvents(allOverviews);
-  const leaderships = listLeaderships({ atMs: overviews.at(-1)?.atMs ?? 0, events });
+  const leaderships = listLeaderships({
+    atMs: overviews.at(-1)?.atMs ?? 0,
+    events: addFirstElection(events, overviews[0]),
+  });
   const [listPolls, listEvents] = [indexByTime(overviews), indexByTime(events.toReversed())];
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
@@ -55,6 +59,19 @@ export function buildRecordedTimeline(
     return { ...lane, periods };
   });
   return { lanes: alignContactLosses(lanes, overviews), steps: timeline.steps.filter(endsAfterStart) };
+}
+
+/** Nodes keep only their recent events, which may not include the election of the recording's first leader. */
+function addFirstElection(
+  events: readonly ClusterEvent[],
+  first: ClusterOverview | undefined,
+): readonly ClusterEvent[] {
+  const leader = first?.nodes.find(({ id }) => id !== null && id === first.leader);
+  const term = leader?.term;
+  if (!first || !leader || term == null || events.length === 0 || events.some((each) => each.term === term))
+    return events;
+  const election = { atMs: first.atMs, node: getNodeLabel(leader), type: 'role', message: '', term } as const;
+  return [...events, election].sort((a, b) => b.atMs - a.atMs);
 }
 
 type ListPolls = ListAround<ClusterOverview>;
@@ -112,9 +129,13 @@ function addRestart(
   // Later reports lose the downtime if the peers restart too.
   const fromMs = Math.max(before.atMs, atMs - (report.awayMs ?? awayMs));
   const toMs = Math.min(after.atMs, atMs + leaderlessMs);
-  return replaceSpan(periods, { fromMs, toMs }, [
+  // A leadership cannot outlast the process, even if the successor's election is dated later.
+  const ledToMs = periods.find((each) => each.phase === 'leader' && isWithin(atMs, each))?.toMs ?? toMs;
+  const followedToMs = Math.max(toMs, Math.min(ledToMs, after.atMs));
+  return replaceSpan(periods, { fromMs, toMs: followedToMs }, [
     { fromMs, toMs: atMs, phase: 'down', term: null, isRestart: true },
     { fromMs: atMs, toMs, phase: 'no-contact', term: null },
+    ...(followedToMs > toMs ? [{ fromMs: toMs, toMs: followedToMs, phase: 'follower', term: null } as const] : []),
   ]);
 }
 

@@ -54,7 +54,9 @@ export function buildNarrative(
   const interruptions = findWriteInterruptions(lanes, overviews);
   const unobservedSpans = findUnobservedSpans(overviews);
   const gaps = findServiceGaps(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs }).filter(
-    (gap) => !unobservedSpans.some((span) => !span.isReported && overlaps(span, gap)),
+    (gap) =>
+      interruptions.refusedSpans.some((span) => overlaps(span, gap)) ||
+      !unobservedSpans.some((span) => !span.isReported && overlaps(span, gap)),
   );
   const clusterEvents = listAllEvents(overviews).filter(({ atMs }) => atMs > first.atMs);
   const faults = clusterEvents.filter(({ type }) => type === 'fault');
@@ -254,10 +256,10 @@ function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly
 export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
   const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
   const recordedMs = (overviews.at(-1)?.atMs ?? 0) - (overviews[0]?.atMs ?? 0);
-  const isDowntimeUnknown = lanes.some(({ periods }) =>
-    periods.some((period: RecordedPeriod) => period.isRestart && getDurationMs(period) === 0),
-  );
-  const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0, isDowntimeUnknown)];
+  const isLowerBound =
+    lanes.some(({ periods }) => hasUnknownLeaderDowntime(periods)) ||
+    refusedSpans.some(({ fromMs, toMs }) => unknownSpans.some((each) => each.toMs === fromMs || each.fromMs === toMs));
+  const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0, isLowerBound)];
   if (unknownSpans.length > 0)
     sentences.push(
       `For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, write availability is unknown.`,
@@ -269,12 +271,17 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   return sentences.join(' ');
 }
 
+/** A restart has no length if no peer measured the downtime. */
+function hasUnknownLeaderDowntime(periods: readonly RecordedPeriod[]): boolean {
+  return periods.some((each, i) => each.isRestart && getDurationMs(each) === 0 && periods[i - 1]?.phase === 'leader');
+}
+
 function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean, isLowerBound: boolean): string {
   if (durationsMs.length === 0)
     return `${hasUnknownSpans || isLowerBound ? 'As far as is known, writes' : 'Writes'} were always possible.`;
-  if (isLowerBound) return `Writes were impossible for at least ${formatPreciseDuration(sum(durationsMs))}.`;
-  const longestNote = ` in total, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
-  return `Writes were impossible for ${formatPreciseDuration(sum(durationsMs))}${durationsMs.length > 1 ? longestNote : ''}.`;
+  const total = `${isLowerBound ? 'at least ' : ''}${formatPreciseDuration(sum(durationsMs))}`;
+  const longestNote = isLowerBound ? '' : `, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
+  return `Writes were impossible for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
 }
 
 function describeLeaderChanges(leadershipCount: number): string {

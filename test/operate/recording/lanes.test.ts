@@ -13,6 +13,26 @@ function buildPoll(offsetMs: number, events: readonly ClusterEvent[] = []): Clus
   return { ...buildOverview(observation, { isLocal: true }), events };
 }
 
+/** Builds a poll after `leader` was elected at `electedMs`. */
+function buildPollAfterElection(offsetMs: number, leader: string, electedMs: number, events: readonly ClusterEvent[]) {
+  const election = {
+    atMs: START_MS + electedMs,
+    node: `node${leader}`,
+    type: 'role',
+    message: 'won',
+    term: 9,
+  } as const;
+  const poll = buildPoll(
+    offsetMs,
+    [...events, election].toSorted((a, b) => b.atMs - a.atMs),
+  );
+  const nodes = poll.nodes.map(
+    (node) =>
+      ({ ...node, answeredAtMs: poll.atMs, term: 9, role: node.id === leader ? 'leader' : 'follower' }) as const,
+  );
+  return { ...poll, nodes, leader, leaderForMs: offsetMs - electedMs };
+}
+
 function buildPage(overviews: readonly ClusterOverview[]) {
   const { headline, lanes, moments } = buildPageData(
     { version: '0.3.0', intervalMs: 8_000, utcOffsetMinutes: 0 },
@@ -40,21 +60,7 @@ describe('a restart between two polls', () => {
 
   /** Builds a poll after node1 restarted, and `leader` was elected at `electedMs`. */
   function buildLaterPoll(offsetMs: number, leader: string, electedMs: number, start: Partial<ClusterEvent>) {
-    const election = {
-      atMs: START_MS + electedMs,
-      node: `node${leader}`,
-      type: 'role',
-      message: 'won',
-      term: 9,
-    } as const;
-    const poll = buildPoll(
-      offsetMs,
-      [{ ...START, ...start }, election].toSorted((a, b) => b.atMs - a.atMs),
-    );
-    const nodes = poll.nodes.map(
-      (node) => ({ ...node, term: 9, role: node.id === leader ? 'leader' : 'follower' }) as const,
-    );
-    return { ...poll, nodes, leader, leaderForMs: offsetMs - electedMs };
+    return buildPollAfterElection(offsetMs, leader, electedMs, [{ ...START, ...start }]);
   }
 
   it('begins when the peers last heard from the leader, even if they forget that later', () => {
@@ -83,6 +89,20 @@ describe('a restart between two polls', () => {
     ]);
   });
 
+  it("of a follower does not put the cluster's availability in doubt", () => {
+    const { headline, story } = buildPage([buildPoll(0), buildPoll(8_000, [{ ...START, node: 'node3' }])]);
+
+    expect(headline).toMatch(/^Writes were always possible\./);
+    expect(story).toEqual(['node3 restarted after an unknown downtime.']);
+  });
+
+  it('of the leader does, even if it was re-elected at once', () => {
+    const { headline, story } = buildPage([buildPoll(0), buildLaterPoll(8_000, '1', 4_050, { leaderlessMs: 50 })]);
+
+    expect(headline).toMatch(/^As far as is known, writes were always possible\./);
+    expect(story).toEqual(['node1 (the leader) restarted after an unknown downtime. node1 was re-elected.']);
+  });
+
   it('does not begin before a poll that saw the node running', () => {
     const events = [{ ...START, node: 'node2', awayMs: 3_000 }];
 
@@ -96,5 +116,46 @@ describe('a restart between two polls', () => {
     ['ahead', [buildPoll(0), buildPoll(8_000), buildPoll(16_000, [START])]],
   ] as const)("is not inferred if the recorder's clock is %s", ([, polls]) => {
     expect(buildPage(polls).story).toEqual([]);
+  });
+});
+
+describe('a time without polls', () => {
+  const listSeconds = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => (from + i) * 1_000);
+
+  it('is not an outage if the nodes have forgotten the election of the first leader', () => {
+    const events = ['node2', 'node1'].map(
+      (node) => ({ atMs: START_MS + 50_000, node, type: 'role', message: 'stepped down', leaderlessMs: 300 }) as const,
+    );
+    const { headline } = buildPage([
+      ...listSeconds(0, 5).map((atMs) => buildPoll(atMs)),
+      ...listSeconds(60, 65).map((atMs) => buildPollAfterElection(atMs, '2', 50_300, events)),
+    ]);
+
+    expect(headline).toMatch(/^Writes were impossible for 0\.3 s\./);
+  });
+
+  it('does not hide the outage around it', () => {
+    const buildOutagePoll = (atMs: number): ClusterOverview => {
+      const poll = buildPoll(atMs);
+      const stopped = {
+        state: 'stopped',
+        role: null,
+        term: null,
+        lastContactMs: null,
+        answeredAtMs: START_MS + 5_000,
+      } as const;
+      const nodes = poll.nodes.map((node) => ({ ...node, ...stopped }));
+      return { ...poll, leader: null, leaderForMs: null, writes: 'refused', nodes };
+    };
+    const { headline, story } = buildPage([
+      ...listSeconds(0, 5).map((atMs) => buildPoll(atMs)),
+      ...[...listSeconds(6, 30), ...listSeconds(35, 60)].map(buildOutagePoll),
+      ...listSeconds(61, 65).map((atMs) => buildPollAfterElection(atMs, '2', 60_500, [])),
+    ]);
+
+    expect(headline).toMatch(/^Writes were impossible for at least 50 s in total\./);
+    expect(story).toContain(
+      'node1 lost its leadership. Writes were impossible for at least 50 s, until node2 took over.',
+    );
   });
 });

@@ -272,6 +272,16 @@ async function buildFixturePage(name: string) {
   return { ...page, story: page.moments.map(({ text }) => text) };
 }
 
+it('claims no outage for an election of etcd that no poll saw', async () => {
+  const { headline, story, lanes } = await buildFixturePage('etcd-leader-restart');
+
+  expect(headline).toMatch(
+    /^As far as is known, writes were always possible\. For 2\.5 s, write availability is unknown/,
+  );
+  expect(story[1]).toBe('e1 (the leader) restarted after an unknown downtime. e3 took over.');
+  expect(lanes[0]?.periods.at(-1)?.slice(0, 3)).toEqual([7_574, 20_140, 'follower']);
+});
+
 describe('a real recording of a killed, a paused and an isolated leader', () => {
   async function readThreeFaults() {
     const { header, overviews } = await readFixture('three-faults');
