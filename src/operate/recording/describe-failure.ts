@@ -44,7 +44,9 @@ export function describeNodeFailure(
   const { names, reason, otherSideCount, fromMs, toMs } = failure;
   const leaderName = gap?.previousLeader?.name;
   const [endedPhrase, ongoingPhrase] = FAILURE_PHRASES[reason];
-  const phrase = toMs === undefined ? ongoingPhrase : endedPhrase;
+  const tensed = toMs === undefined ? ongoingPhrase : endedPhrase;
+  const isLeaderIncluded = leaderName !== undefined && names.includes(leaderName);
+  const phrase = isLeaderIncluded ? tensed.replace('the leader', 'the majority') : tensed;
   const subject = joinWithAnd(names.toSorted().map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
     reason === 'cut-off' ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}` : '';

@@ -1,11 +1,17 @@
 import { getNodeLabel } from '../health/describe-overview.ts';
 import { type Leadership, listLeaderships, type TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { CONTACT_TIMEOUT_MS, isResponsivePhase, type Phase, type PhasePeriod } from '../monitor/timeline/phase.ts';
+import {
+  CONTACT_TIMEOUT_MS,
+  classifyPhase,
+  isResponsivePhase,
+  type Phase,
+  type PhasePeriod,
+} from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { findLaneNode, type Lane, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 import { isOutagePhase, type RecordedPeriod } from './failures.ts';
-import { ELECTION_MS_MAX, findLeadershipPeriods } from './interruptions.ts';
+import { ELECTION_MS_MAX, findLeadershipPeriods, NOTICEABLE_GAP_MS } from './interruptions.ts';
 import { findUnobservedSpans, indexByTime, type ListAround, listAllEvents, omitRemovedNodes } from './polls.ts';
 
 /**
@@ -50,10 +56,12 @@ export function buildRecordedTimeline(
     let periods = moveStarts(joinPeriods(polledPeriods), findStart);
     for (const leadership of leaderships)
       if (leadership.node === lane.name) periods = addLeadership(periods, leadership, listPolls, lane);
-    for (const event of nodeEvents) periods = addPause(periods, event);
+    for (const event of nodeEvents) periods = addPause({ ...lane, periods }, event, listPolls);
     for (const [i, leadership] of leaderships.entries())
       if (leadership.node === lane.name)
         periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], listPolls, listEvents);
+    for (const event of nodeEvents)
+      if (event.type === 'role' && event.term === undefined) periods = addStepDown(periods, event);
     for (const event of nodeEvents) if (event.type === 'started') periods = addRestart(periods, event, lane, listPolls);
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
     return { ...lane, periods };
@@ -98,16 +106,44 @@ function replaceSpan(
   ]);
 }
 
-/** A node measures its own pause exactly, while polls notice it late and miss a short one. */
-function addPause(periods: readonly PhasePeriod[], { atMs, pausedMs = 0 }: ClusterEvent): readonly PhasePeriod[] {
+/** A node measures its own pause exactly, while polls misdate it and miss a short one. */
+function addPause(lane: Lane, { atMs, pausedMs = 0 }: ClusterEvent, listPolls: ListPolls): readonly PhasePeriod[] {
+  const { periods } = lane;
   const fromMs = Math.max(atMs - pausedMs, periods[0]?.fromMs ?? atMs);
-  const pause: PhasePeriod = {
-    fromMs,
-    toMs: Math.min(atMs, periods.at(-1)?.toMs ?? atMs),
-    phase: 'paused',
-    term: null,
-  };
-  return pause.fromMs < pause.toMs ? replaceSpan(periods, pause, [pause]) : periods;
+  const toMs = Math.min(atMs, periods.at(-1)?.toMs ?? atMs);
+  if (fromMs >= toMs) return periods;
+  // An outage next to the pause is only an estimate of that pause, unless a poll saw the node fail during it.
+  const isEstimate = (period: PhasePeriod | undefined): period is PhasePeriod =>
+    period !== undefined &&
+    ['paused', 'silent', 'no-contact'].includes(period.phase) &&
+    listPolls(period).every((poll) => {
+      const node = findLaneNode(poll, lane);
+      return node !== undefined && !isOutagePhase(classifyPhase(node, poll));
+    });
+  const first = periods.findIndex((each) => isWithin(fromMs, each));
+  const [earlier, head, tail] = [periods[first - 1], periods[first], periods.find((each) => isWithin(toMs, each))];
+  const [before, after] = [head && { ...head, toMs: fromMs }, tail && { ...tail, fromMs: toMs }];
+  const replacement: PhasePeriod[] = [{ fromMs, toMs, phase: 'paused', term: null }];
+  if (earlier !== undefined && earlier.toMs === head?.fromMs && !isOutagePhase(earlier.phase) && isEstimate(before))
+    replacement.unshift({ ...earlier, fromMs: before.fromMs, toMs: fromMs });
+  if (isEstimate(after) && after.phase !== 'no-contact' && after.toMs > toMs)
+    replacement.push({ ...after, phase: 'follower' });
+  const span = { fromMs: replacement[0]?.fromMs ?? fromMs, toMs: replacement.at(-1)?.toMs ?? toMs };
+  return replaceSpan(periods, span, replacement);
+}
+
+/** Ends a leadership at the node's own report that it stepped down, which may lie between two polls. */
+function addStepDown(
+  periods: readonly PhasePeriod[],
+  { atMs, leaderlessMs = 0 }: ClusterEvent,
+): readonly PhasePeriod[] {
+  const led = periods.find((each) => each.phase === 'leader' && each.fromMs < atMs && atMs < each.toMs);
+  if (led === undefined || leaderlessMs < NOTICEABLE_GAP_MS) return periods;
+  const foundAtMs = Math.min(led.toMs, atMs + leaderlessMs);
+  return replaceSpan(periods, { fromMs: atMs, toMs: led.toMs }, [
+    { fromMs: atMs, toMs: foundAtMs, phase: 'no-contact', term: null },
+    ...(foundAtMs < led.toMs ? [{ fromMs: foundAtMs, toMs: led.toMs, phase: 'follower', term: null } as const] : []),
+  ]);
 }
 
 /** Adds a restart that no poll saw. It begins at the last contact with the node, and has no length if that is unknown. */

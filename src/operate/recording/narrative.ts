@@ -9,7 +9,7 @@ import { mergeBusyMachines } from '../health/busy-machines.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
-import type { ClusterEvent, ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
 import {
@@ -239,11 +239,18 @@ const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
 /** The narrative leaves out problems that last less than this. */
 const PROBLEM_DURATION_MS_MIN = 3_000;
 
+/** For some seconds after a pause, a node's timers look as late as those of a starved one. Its lane shows the pause. */
+function omitPauseEchoes({ problems, nodes, events }: ClusterOverview): Pick<ClusterOverview, 'problems' | 'nodes'> {
+  const isEcho = ({ code, nodes: names, delayMs }: Problem) =>
+    code === 'starved' && events.some(({ node, pausedMs }) => names.includes(node) && pausedMs === delayMs);
+  return { nodes, problems: problems.filter((problem) => !isEcho(problem)) };
+}
+
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly NarrativeEvent[] {
   const eventsByKey = new Map<string, NarrativeEvent & { readonly lastSeenAtMs: number }>();
   for (const overview of overviews)
-    for (const { code, nodes, message } of mergeBusyMachines(overview)) {
+    for (const { code, nodes, message } of mergeBusyMachines(omitPauseEchoes(overview))) {
       const { atMs } = overview;
       const key = `${code} ${nodes.join()}`;
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))

@@ -272,6 +272,20 @@ async function buildFixturePage(name: string) {
   return { ...page, story: page.moments.map(({ text }) => text) };
 }
 
+it.each(['majority-paused', 'majority-paused-between-polls'])(
+  'tells the same story at any interval: %s',
+  async (name) => {
+    const { headline, story } = await buildFixturePage(name);
+
+    expect(headline).toMatch(/^Writes were impossible for 4\.[01] s\./);
+    expect(story.slice(1, -1)).toEqual([
+      expect.stringMatching(
+        /^node1 and node3 were paused for 4\.2 s\. Writes were impossible for 4\.[01] s, until node1 took/,
+      ),
+    ]);
+  },
+);
+
 it('claims no outage for an election of etcd that no poll saw', async () => {
   const { headline, story, lanes } = await buildFixturePage('etcd-leader-restart');
 
