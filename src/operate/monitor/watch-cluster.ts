@@ -216,16 +216,18 @@ class NativeClusterPoller implements ClusterPoller {
   /** Probes one address. If that fails for a node of a local cluster, inspects its process to find the reason. */
   async #probeNode(url: string): Promise<ProbeResult> {
     const node = this.#options.localCluster?.nodes.find((each) => each.url === url);
-    // Check for a pause before probing, but report it only if the probe fails too. Some tools limit CPU time by
-    // pausing a process repeatedly, and such a process still responds.
-    const isPaused = node && (await findNodeProcess(node).catch(() => undefined))?.state === 'paused';
+    // Report a pause only if the probe fails too. Some tools limit CPU time by pausing a process repeatedly, and such a
+    // process still responds.
+    const checkPaused = async () => node && (await findNodeProcess(node).catch(() => undefined))?.state === 'paused';
+    const wasPaused = await checkPaused();
     const sentAtMs = performance.now();
     const response = await this.#probeClient.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (response.type === 'report') {
       const clockOffset = estimateClockOffset(response.report.stats.atMs, sentAtMs, performance.now());
       return { url, response, clock: clockOffset };
     }
-    if (isPaused) return { url, response: { type: 'paused', reason: 'its process is paused' } };
+    if (wasPaused || (response.type === 'silent' && (await checkPaused())))
+      return { url, response: { type: 'paused', reason: 'its process is paused' } };
     // `refused` means that nothing listens at the address.
     if (response.type !== 'refused' || node === undefined) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);

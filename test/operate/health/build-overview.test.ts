@@ -95,6 +95,30 @@ describe('the overview of a cluster', () => {
     });
   });
 
+  it('does not blame the link for a node that has just stopped answering', () => {
+    const peer = { id: nodeId('3'), lastContactMs: 5, roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
+    const listMessages = (isLate: boolean) => {
+      const results = threeNodes({ 1: { status: { lastIndex: 5_009 }, stats: { peers: [peer] } } });
+      const polled = results.map((each, i) => (i === 2 ? { ...each, isLate } : each));
+      const { problems } = buildOverview(buildObservation(polled, { knownNodes: KNOWN }, 0), { isLocal: true });
+      return problems.map(({ message }) => message).join();
+    };
+
+    expect(listMessages(false)).toContain('node3 gets no entries');
+    expect(listMessages(true)).not.toContain('node3 gets no entries');
+  });
+
+  it.each([
+    [latency(2, 4_200), /^node2 stalled for 4.*s: it was paused, or is short of CPU\.$/],
+    [latency(300, 4_200), /^node2 is short of CPU/],
+  ])('distinguishes one long stall from timers that are always late', (loopDelay, message) => {
+    const latencies = { ...statsWith().latencies, loopDelay };
+
+    expect(overviewOf({ 2: { stats: { latencies } } }).problems).toMatchObject([
+      { code: 'starved', message: expect.stringMatching(message) },
+    ]);
+  });
+
   it('says that no writes are possible if the state of the leader is full', () => {
     const full = { stats: { state: { bytes: 11, bytesMax: 10 } } };
 

@@ -19,6 +19,9 @@ const BEHIND_UNAPPLIED_ENTRIES = 10_000;
 /** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
 const CPU_WAIT_LOOP_DELAY_MS = 50;
 
+/** A delay this long, among otherwise punctual timers, may have been a pause of the process or its machine. */
+const PAUSE_MS_MIN = 1_000;
+
 /** Number of watches that can slow a node down. With 200, a leader's write throughput drops to a fifth. */
 const MANY_WATCHES = 100;
 
@@ -103,7 +106,11 @@ export function findCpuStarvation(
     const { stats, status } = node.report;
     const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
-    const message = `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
+    const wasStopped =
+      loopDelayMs >= PAUSE_MS_MIN && (stats.latencies.loopDelay.recent.p50Ms ?? 0) < CPU_WAIT_LOOP_DELAY_MS;
+    const message = wasStopped
+      ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
+      : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
     const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`;
     return { code: 'starved', nodes: [node], message, suggestions: [suggestion], delayMs: loopDelayMs };
   });
@@ -122,8 +129,9 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     ];
     if (snapshotBytes !== null)
       return reportBehind(`${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`);
-    const isPastStartup = stats.uptimeMs >= STARTUP_GRACE_MS;
-    if (leader !== null && missingEntries > 0 && isPastStartup && isReplicationStuck(status.id, leader)) {
+    // A node that is late with its report may have just been paused, which is no fault of the link.
+    const isResponsive = stats.uptimeMs >= STARTUP_GRACE_MS && !node.isLate;
+    if (leader !== null && missingEntries > 0 && isResponsive && isReplicationStuck(status.id, leader)) {
       const leaderNodes = nodes.filter(({ report }) => report === leader);
       const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although they are in contact: new connections between them may be failing, or the entries may be too large for the link.`;
       return reportBehind(message, suggestConnectionTest(leaderNodes, [node]));
