@@ -265,7 +265,7 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   const recordedMs = (overviews.at(-1)?.atMs ?? 0) - (overviews[0]?.atMs ?? 0);
   const isLowerBound =
     lanes.some(({ periods }) => hasUnknownLeaderDowntime(periods)) ||
-    refusedSpans.some(({ fromMs, toMs }) => unknownSpans.some((each) => each.toMs === fromMs || each.fromMs === toMs));
+    refusedSpans.some(({ fromMs, toMs }) => unknownSpans.some((each) => each.fromMs <= toMs && each.toMs >= fromMs));
   const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0, isLowerBound)];
   if (unknownSpans.length > 0)
     sentences.push(
