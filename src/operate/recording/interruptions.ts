@@ -65,7 +65,7 @@ export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
 function isUnseenElection({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
   return (
     overviews[0]?.system !== undefined &&
-    !overviews.some(({ atMs, writes }) => atMs >= fromMs && atMs < toMs && writes !== 'accepted')
+    !overviews.some(({ atMs, writes }) => atMs >= fromMs && atMs <= toMs && writes !== 'accepted')
   );
 }
 

@@ -60,8 +60,8 @@ export function buildRecordedTimeline(
     for (const [i, leadership] of leaderships.entries())
       if (leadership.node === lane.name)
         periods = endLeadership({ ...lane, periods }, leadership, leaderships[i + 1], listPolls, listEvents);
-    for (const event of nodeEvents)
-      if (event.type === 'role' && event.term === undefined) periods = addStepDown(periods, event);
+    for (const leadership of leaderships)
+      if (leadership.node === lane.name) periods = addStepDown(periods, leadership, nodeEvents);
     for (const event of nodeEvents) if (event.type === 'started') periods = addRestart(periods, event, lane, listPolls);
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
     return { ...lane, periods };
@@ -135,9 +135,16 @@ function addPause(lane: Lane, { atMs, pausedMs = 0 }: ClusterEvent, listPolls: L
 /** Ends a leadership at the node's own report that it stepped down, which may lie between two polls. */
 function addStepDown(
   periods: readonly PhasePeriod[],
-  { atMs, leaderlessMs = 0 }: ClusterEvent,
+  { term, fromMs }: Leadership,
+  nodeEvents: readonly ClusterEvent[],
 ): readonly PhasePeriod[] {
-  const led = periods.find((each) => each.phase === 'leader' && each.fromMs < atMs && atMs < each.toMs);
+  const stepDown = nodeEvents.findLast((each) => each.type === 'role' && each.atMs > fromMs);
+  if (stepDown === undefined || stepDown.term !== undefined) return periods;
+  const { atMs, leaderlessMs = 0 } = stepDown;
+  // The node's clock may be ahead of the recorder's, so the time alone could select a later term.
+  const led = periods.find(
+    (each) => each.phase === 'leader' && each.term === term && each.fromMs < atMs && atMs < each.toMs,
+  );
   if (led === undefined || leaderlessMs < NOTICEABLE_GAP_MS) return periods;
   const foundAtMs = Math.min(led.toMs, atMs + leaderlessMs);
   return replaceSpan(periods, { fromMs: atMs, toMs: led.toMs }, [

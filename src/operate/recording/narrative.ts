@@ -241,8 +241,11 @@ const PROBLEM_DURATION_MS_MIN = 3_000;
 
 /** For some seconds after a pause, a node's timers look as late as those of a starved one. Its lane shows the pause. */
 function omitPauseEchoes({ problems, nodes, events }: ClusterOverview): Pick<ClusterOverview, 'problems' | 'nodes'> {
-  const isEcho = ({ code, nodes: names, delayMs }: Problem) =>
-    code === 'starved' && events.some(({ node, pausedMs }) => names.includes(node) && pausedMs === delayMs);
+  const isEcho = ({ code, nodes: names, delayMs = 0 }: Problem) =>
+    code === 'starved' &&
+    events.some(
+      ({ node, pausedMs }) => names.includes(node) && pausedMs !== undefined && Math.abs(pausedMs - delayMs) <= 1,
+    );
   return { nodes, problems: problems.filter((problem) => !isEcho(problem)) };
 }
 

@@ -119,6 +119,17 @@ describe('a restart between two polls', () => {
   });
 });
 
+it("keeps a new leader's term if its clock is ahead of the recorder's", () => {
+  const lostContact = { atMs: START_MS + 10_600, node: 'node2', type: 'role', message: '', leaderlessMs: 300 } as const;
+  const buildLaterPoll = (atMs: number) => ({
+    ...buildPollAfterElection(atMs, '2', 10_900, [lostContact]),
+    leaderForMs: atMs - 10_500,
+  });
+  const { lanes } = buildPage([buildPoll(8_000), buildPoll(10_000), ...[12_000, 14_000, 16_000].map(buildLaterPoll)]);
+
+  expect(lanes[1]?.at(-1)).toBe('leader 2500-8000');
+});
+
 describe('a time without polls', () => {
   const listSeconds = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => (from + i) * 1_000);
 

@@ -2,6 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
@@ -285,6 +286,22 @@ it.each(['majority-paused', 'majority-paused-between-polls'])(
     ]);
   },
 );
+
+it('reports an outage of etcd that only the last poll saw', async () => {
+  const { header, overviews } = await readFixture('etcd-leader-restart');
+  const first = requirePresent(overviews[0], 'the first poll');
+  const nodes = first.nodes.map((node) => ({ ...node, state: 'stopped', role: null, term: null }) as const);
+  const last = {
+    ...first,
+    atMs: first.atMs + 5_000,
+    leader: null,
+    leaderForMs: null,
+    writes: 'refused',
+    nodes,
+  } as const;
+
+  expect(buildPageData(header, [first, last]).headline).toMatch(/^Writes were impossible for 5\.0 s\./);
+});
 
 it('claims no outage for an election of etcd that no poll saw', async () => {
   const { headline, story, lanes } = await buildFixturePage('etcd-leader-restart');
