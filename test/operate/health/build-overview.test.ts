@@ -109,7 +109,10 @@ describe('the overview of a cluster', () => {
   });
 
   it.each([
-    [latency(2, 4_200), /^node2 stalled for 4.*s: it was paused, or is short of CPU\.$/],
+    [
+      { ...latency(2), recent: { count: 35, p50Ms: 2, p99Ms: 3_100, maxMs: 4_200 } },
+      /^node2 stalled for 4.*s: it was paused, or is short of CPU\.$/,
+    ],
     [latency(300, 4_200), /^node2 is short of CPU/],
   ])('distinguishes one long stall from timers that are always late', (loopDelay, message) => {
     const latencies = { ...statsWith().latencies, loopDelay };

@@ -104,11 +104,12 @@ export function findCpuStarvation(
   const starved = nodes.filter(isRunning).filter((node) => !diagnosed.has(node) && isStarved(node.report));
   return starved.map((node) => {
     const { stats, status } = node.report;
-    const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
+    const { p50Ms, p99Ms, maxMs } = stats.latencies.loopDelay.recent;
+    const wasPaused = (maxMs ?? 0) >= PAUSE_MS_MIN && (p50Ms ?? 0) < CPU_WAIT_LOOP_DELAY_MS;
+    // A percentile is interpolated, and would understate a single pause.
+    const loopDelayMs = Math.round((wasPaused ? maxMs : p99Ms) ?? 0);
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
-    const wasStopped =
-      loopDelayMs >= PAUSE_MS_MIN && (stats.latencies.loopDelay.recent.p50Ms ?? 0) < CPU_WAIT_LOOP_DELAY_MS;
-    const message = wasStopped
+    const message = wasPaused
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
     const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`;
