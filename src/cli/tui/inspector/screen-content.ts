@@ -52,7 +52,7 @@ export async function readScreenContent(
 /** The data that the inspector draws, besides its own state. */
 export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
-  /** The key-value state after the selected row; undefined if it is not shown. */
+  /** The key-value state after the selected row; undefined if it is neither asked for nor previewed. */
   readonly kvState: KvState | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;

@@ -6,8 +6,9 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';
 
-/** A log of at most this many entries is replayed without being asked, if there is room for the state. */
-const PREVIEW_ENTRIES_MAX = 100_000;
+/** A log up to this size is replayed without being asked, if the right side of a wide screen has this many rows. */
+const PREVIEW_LOG_BYTES_MAX = 8 * 1024 * 1024;
+const PREVIEW_DETAIL_ROWS_MIN = 28;
 
 /** During a replay, a preview keeps showing the `previous` state, so that its panel does not blink. */
 export type KvState = StateLookupResult & { readonly previous?: StateLookupResult | undefined };
@@ -27,22 +28,25 @@ export class KvStateLoader {
     this.#options = options;
   }
 
-  /** Returns the state after the selected row, the replay's progress, or a refusal; undefined if the view is hidden. */
+  /** Returns the state after the selected row, the replay's progress, or a refusal. Unless asked, only a preview. */
   getKvState(inspectorState: InspectorState): KvState | undefined {
     const { detailRows, isWide } = computeInspectorLayout(inspectorState);
     if (inspectorState.stateView !== undefined && detailRows > 0) return this.#lookUpState(inspectorState);
-    return isWide ? this.#previewState(inspectorState) : undefined;
+    return isWide && detailRows >= PREVIEW_DETAIL_ROWS_MIN ? this.#previewState(inspectorState) : undefined;
   }
 
   /** Returns the state only if it is known and cheap: the log is short, and needs no snapshot, which may be large. */
   #previewState(inspectorState: InspectorState): KvState | undefined {
-    const [{ firstIndex = 1n }] = this.#location.segments;
-    const isCheap = firstIndex === 1n && this.#rows.readCount <= PREVIEW_ENTRIES_MAX;
+    const [{ firstIndex = 1n }, laterSegment] = this.#location.segments;
+    const isCheap =
+      firstIndex === 1n && laterSegment === undefined && this.#rows.extent.offset <= PREVIEW_LOG_BYTES_MAX;
     // A custom machine would replay the entire log for each step backward.
     if (!isCheap || !areRowsLoaded(inspectorState) || this.#options.machine !== undefined) return undefined;
     const result = this.#lookUpState(inspectorState);
     if (result.type === 'replaying') return { ...result, previous: this.#lastPreview };
-    this.#lastPreview = result.type === 'state' ? result : undefined;
+    // Until it has a key or a lock, the log may belong to another state machine.
+    const hasContent = result.type === 'state' && result.keyCount + result.locks.keyCount > 0;
+    this.#lastPreview = hasContent ? result : undefined;
     return this.#lastPreview;
   }
 

@@ -40,8 +40,21 @@ it('shows the state in the rows that a short entry leaves free', async () => {
 });
 
 it('replays no long log without being asked', async () => {
-  const entries = Array.from({ length: 100_001 }, () => [1, 'put a b'] as const);
+  const entries = Array.from({ length: 100 }, (_, i) => [1, `put a ${'b'.repeat(i < 2 ? 1 : 100_000)}`] as const);
+  expect(await show(entries.slice(0, 80), 'j')).toContain('╭ State');
   expect(await show(entries, 'j')).not.toContain('╭ State');
+});
+
+it('shows no empty state for the log of another machine', async () => {
+  expect(
+    await show(
+      [
+        [1, { voters: ['1'] }],
+        [1, 'incr 5'],
+      ],
+      '',
+    ),
+  ).not.toContain('╭ State');
 });
 
 it('shows no state after damage, and no message in its place', async () => {
