@@ -68,7 +68,7 @@ export class Applier {
   #isApplying = false;
   #isStopped = false;
   /** The number of `readBlockingSnapshot` calls in progress. No entry is applied until it is 0. */
-  #liveReaderCount = 0;
+  #blockingReaderCount = 0;
 
   constructor(
     { store, snapshots, machine, clock, stateHashes, startPosition }: ApplierDeps,
@@ -128,7 +128,7 @@ export class Applier {
    * heartbeats and replication go on. A small state is read synchronously. Errors: `stopping`, and those of `chunks`.
    */
   async readBlockingSnapshot(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
-    this.#liveReaderCount++;
+    this.#blockingReaderCount++;
     try {
       let bytesSinceYield = 0;
       for (const chunk of chunks) {
@@ -140,7 +140,7 @@ export class Applier {
         if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it was reading its state.');
       }
     } finally {
-      this.#liveReaderCount--;
+      this.#blockingReaderCount--;
     }
   }
 
@@ -194,7 +194,7 @@ export class Applier {
     let bytes = 0;
     for (const [appliedCount, entry] of entries.entries()) {
       const isBatchFull = appliedCount === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX;
-      if (isBatchFull || this.#liveReaderCount > 0) return entries.slice(appliedCount);
+      if (isBatchFull || this.#blockingReaderCount > 0) return entries.slice(appliedCount);
       this.#applyEntry(entry);
       bytes += entry.command.length;
     }
