@@ -8,7 +8,8 @@ const IS_LONG = process.env.LONG === '1';
  * alone. The long run draws a new one, to reach cases that no run has tried.
  */
 export const SEED = Number.parseInt(process.env.SEED ?? String(IS_LONG ? randomInt(2 ** 31) : 1), 10);
-if (Number.isNaN(SEED)) throw new Error(`SEED must be an integer, not "${process.env.SEED}".`);
+if (!/^\d+(,\d+)*$/.test(process.env.SEED ?? '1'))
+  throw new Error(`SEED must be an integer, not "${process.env.SEED}".`);
 
 /** How many rounds, seeds or milliseconds: some in an ordinary run, and all of them in the long one. */
 export function scaled(some: number, all: number): number {
