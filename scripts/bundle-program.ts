@@ -55,6 +55,8 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code);
   }
+  // For each import, Node searches upward for the module type. Finding it beside the chunks speeds up every start.
+  writeFileSync(join(outdir, 'chunks/package.json'), '{ "type": "module" }\n');
   return metafile;
 }
 
