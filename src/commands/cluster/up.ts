@@ -208,11 +208,8 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
-  const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';
   const commands = [
-    `raft command ${isBuiltInName(machine) ? "'put greeting hello'" : request}${dirFlag}`,
-    ...(isBuiltInName(machine) ? [] : [`raft query ${request}${dirFlag}`]),
-    ...(machine === 'kv' ? [`raft kv get greeting${dirFlag}`] : []),
+    ...listFirstRequests(machine).map((request) => `${request}${dirFlag}`),
     `raft status${dirFlag}`,
     `raft log inspect ${nodes[0]?.name}${dirFlag}`,
     ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
@@ -222,4 +219,11 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
     ...commands.map((command) => `  ${prefixWithNpxIfNeeded(command)}`),
     ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
   ].join('\n');
+}
+
+function listFirstRequests(machine: Cluster['machine']): readonly string[] {
+  if (machine === 'kv') return ['raft kv put greeting hello', 'raft kv get greeting'];
+  if (isBuiltInName(machine)) return ['raft command hello'];
+  const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';
+  return [`raft command ${request}`, `raft query ${request}`];
 }

@@ -16,7 +16,7 @@ beforeAll(async () => {
   const up = await here('cluster', 'up', '-n', '3', '--base-port', '0', '--detach');
   expect(up).toMatchObject({
     code: 0,
-    stdout: expect.stringContaining("\n  raft command 'put greeting hello'\n"),
+    stdout: expect.stringContaining('\n  raft kv put greeting hello\n'),
   });
 });
 
