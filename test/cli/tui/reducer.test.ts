@@ -167,6 +167,21 @@ describe('the keys of the inspector', () => {
     }
   });
 
+  it.each([
+    ['two-bitflips', '', 'checksum-mismatch'],
+    ['two-bitflips', '?z', '1'],
+    ['torn-tail', '', '1'],
+  ])('find the cursor of %s, after the keys "%s" during indexing, at %s', async (name, keys, row) => {
+    const screen = await Inspected.open(fixturePath(`damaged-log/${name}.log`), SIZE);
+    screen.state = { ...screen.state, isSeekingDamage: true };
+    await screen.press(keys);
+    await screen.update();
+    expect(screen.at).toBe(row);
+    expect(screen.state.isSeekingDamage).toBe(false);
+    await screen.press('E');
+    expect(screen.frame).toContain('No damage before this row.');
+  });
+
   it('find no damage in the zeros that every crash leaves', async () => {
     const screen = await Inspected.open(fixturePath('damaged-log/zero-tail.log'), SIZE);
     expect(screen.frame).toContain('402 entries, no damage');

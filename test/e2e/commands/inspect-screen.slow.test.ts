@@ -5,7 +5,7 @@ import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
+import { AT_DAMAGE, at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
 
 /** Throws in the middle of the program once it is told to: nothing in the product does. */
 const CRASH_ON_SIGNAL = `data:text/javascript,process.on('SIGUSR2',()=>{throw new Error('planted')})`;
@@ -13,7 +13,7 @@ const CRASH_ON_SIGNAL = `data:text/javascript,process.on('SIGUSR2',()=>{throw ne
 describe('raft log inspect on a terminal', () => {
   it('takes a key right behind Esc, in one read with it and in the next', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     terminal.type('/key[0-9\u001b:7\r');
     await terminal.shows(at(7));
     terminal.type('/(\r');
@@ -34,7 +34,7 @@ describe('raft log inspect on a terminal', () => {
 
   it('draws anew after a resize, also to a size that is too small and back', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     terminal.type(':299\r');
     await terminal.shows(at(299));
     for (const [columns, rows] of [
@@ -112,8 +112,9 @@ describe('raft log inspect on a terminal', () => {
     const terminal = inspect(damagedLog(), args, { columns: 100, env: { NO_COLOR: '1' } });
     await terminal.shows(/^╭ \S*node\.log {2}--where 'key.* 3 of 299 entries, 1 damaged range ╮$/m);
     await terminal.shows(/put "key99" [\s\S]*!! .*bad checksum[\s\S]*put "key199" [\s\S]*put "key299" /);
+    await terminal.shows(at(99));
     terminal.type('e');
-    await terminal.shows(/>.*!! .*bad checksum/);
+    await terminal.shows(AT_DAMAGE);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: The colours of a terminal are control sequences.
     expect(terminal.raw).not.toMatch(/\u001b\[[0-9;]*[1-9][0-9;]*m/);
   });
@@ -143,7 +144,7 @@ describe('raft log inspect on a terminal', () => {
 describe('a terminal that raft log inspect leaves', () => {
   it('by SIGTERM is as it was; the exit code is 143', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     terminal.signal('SIGTERM');
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 143 });
   });
@@ -151,7 +152,7 @@ describe('a terminal that raft log inspect leaves', () => {
   it('by a crash is as it was, and has the reason on it', async () => {
     const env = { NODE_OPTIONS: `--import ${CRASH_ON_SIGNAL.replaceAll(' ', '%20')}` };
     const terminal = inspect(damagedLog(), [], { env });
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     terminal.signal('SIGUSR2');
     const left = await terminal.left();
     expect(left).toMatchObject({ ...RESTORED, code: 1 });
@@ -160,7 +161,7 @@ describe('a terminal that raft log inspect leaves', () => {
 
   it('by closing it ends, even if it ignores SIGHUP', async () => {
     const terminal = inspect(damagedLog(), [], { isHangupIgnored: true });
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     await terminal.hangUp();
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
-import { at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
+import { AT_DAMAGE, at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
 
 /** What the terminal was asked to put on the clipboard. */
 function copiedIn({ raw }: { readonly raw: string }): string | undefined {
@@ -10,14 +10,16 @@ function copiedIn({ raw }: { readonly raw: string }): string | undefined {
 }
 
 describe('raft log inspect on a terminal of 80x24', () => {
-  it('shows the log at once, takes keys, and gives the terminal back', async () => {
+  it('opens at the damage and its bytes, takes keys, and gives the terminal back', async () => {
     const terminal = inspect(damagedLog());
     await terminal.shows(/299 entries, 1 damaged range ╮$/m);
-    await terminal.shows(/noop/);
+    await terminal.shows(AT_DAMAGE);
+    await terminal.shows(/^│ [0-9a-f]{8} {2}.*put kex1 │$/m);
     expect(terminal.lines.at(-1)).toMatch(/\? help {2}q quit/);
-    expect(terminal.text).toMatch(/^╰ row 1 of 300/m);
+    expect(terminal.text).toMatch(/^╰ row 150 of 300/m);
 
     for (const [keys, shown] of [
+      ['g', /^╰ row 1 of 300/m],
       ['jj', at(3)],
       ['\u001b[A', at(2)],
       ['\u001b[B', at(3)],
@@ -31,7 +33,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ['G', at(300)],
       [':222\r', at(222)],
       ['T', at(201)],
-      ['E', />.*!! .*bad checksum/],
+      ['E', AT_DAMAGE],
       ['t', at(201)],
       ['/key27[0-9]\r', at(270)],
       ['n', at(271)],
@@ -55,7 +57,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
 
   it('shows bytes, text and the key-value state of an entry; Ctrl-C leaves it too', async () => {
     const terminal = inspect(damagedLog());
-    await terminal.shows(at(1));
+    await terminal.shows(AT_DAMAGE);
     terminal.type(':7\r');
     await terminal.shows(/^│ put "key7" = "value"/m);
     terminal.type('y');

@@ -29,5 +29,8 @@ export function damagedLog(): string {
 /** Matches a screen whose cursor is on the row of this index. */
 export const at = (index: number) => new RegExp(`>.* ${index} `);
 
+/** Matches a screen whose cursor is on the damage of `damagedLog`, where the inspector opens. */
+export const AT_DAMAGE = />.*!! .*bad checksum/;
+
 /** How a terminal is given back. */
 export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true } as const;

@@ -44,11 +44,11 @@ const INTEGER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 export function reduceInspector(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
   switch (event.type) {
     case 'key':
-      return handleKey({ ...state, message: undefined }, event.key, log);
+      return handleKey({ ...state, message: undefined, isSeekingDamage: false }, event.key, log);
     case 'resized':
       return handleResize(state, event.size, log);
     case 'indexed':
-      return handleRowsAdded({ ...state, progress: event.progress, readError: undefined }, log);
+      return seekDamage(handleRowsAdded({ ...state, progress: event.progress, readError: undefined }, log), log);
     // A filter or a search may have passed over rows that match by name, so it starts again.
     case 'names-loaded':
       if (state.filter?.isStopped === false) return setFilter(state, state.filter.pattern);
@@ -105,6 +105,17 @@ function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState 
     if (match?.isExact === true || areRowsLoaded(state)) return jumpToIndex(afterJump, pendingJump, log);
   }
   return setCursor(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
+}
+
+/** Opens a damaged log at its damage. A torn tail does not count, because a node starts despite it. */
+function seekDamage(state: InspectorState, log: RowLookup): InspectorState {
+  if (!state.isSeekingDamage) return state;
+  for (let row = log.findNextDamage(-1); row !== undefined; row = log.findNextDamage(row)) {
+    const damage = log.getRow(row);
+    if (damage.type === 'damage' && damage.fatal)
+      return jumpRememberingOrigin({ ...state, isSeekingDamage: false }, row, log);
+  }
+  return { ...state, isSeekingDamage: !areRowsLoaded(state) };
 }
 
 /** Jumps to the entry that changed the selected key, or shows why there is none. Ignored if the jump was cancelled. */

@@ -77,6 +77,8 @@ export interface InspectorState {
   readonly stateView: { readonly paneBefore: PaneMode | undefined } | undefined;
   /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
+  /** Whether the first fatal damage is selected once indexing finds it. Any key cancels this. */
+  readonly isSeekingDamage: boolean;
   readonly areSecretsMasked: boolean;
   readonly indexName: IndexName;
   /** The first visible line of the help; undefined if the help is closed. */
@@ -153,6 +155,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,
+    isSeekingDamage: false,
     areSecretsMasked: true,
     indexName: 'index',
     helpTop: undefined,

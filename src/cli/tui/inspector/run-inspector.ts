@@ -103,7 +103,10 @@ class Inspector {
       onError: this.#screen.fail,
     });
     const indexName = getIndexName(request.location);
-    this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked, indexName };
+    // With --follow or a selection, the user has already said which entries to show.
+    const isSeekingDamage = !isFollowing && request.selectionLabel === undefined;
+    const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName };
+    this.#state = { ...createInspectorState(getTerminalSize()), ...options };
   }
 
   async run(): Promise<InspectorExit> {
