@@ -1,5 +1,6 @@
-// Chooses the logs for a read-only `raft log` command whose LOG argument is missing or names a cluster directory.
+// Chooses the logs for a `raft log` command whose LOG argument is missing or names a cluster directory.
 
+import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -11,6 +12,8 @@ interface LogRequest {
   readonly flags: { readonly dir?: string | undefined; readonly json?: boolean | undefined };
   readonly note: (text: string) => void;
   readonly codeIfMissing?: 'usage' | 'no-such-file';
+  /** Set if the command reads the data of this program only. */
+  readonly program?: InstalledServer['program'];
 }
 
 /** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this machine. */
@@ -29,20 +32,49 @@ export async function listLogs(name: string | undefined, dir: string | undefined
   return (await findLocalCluster(name ?? dir))?.nodes.map(({ dataDir }) => dataDir) ?? [];
 }
 
-export async function chooseInstalledLog(request: LogRequest): Promise<string> {
-  const [log, ...others] = await findInstalledLogs(request);
+/** Like `listLogs`, but returns the servers on this machine if there is no local cluster. */
+export async function chooseLogs(name: string | undefined, request: LogRequest): Promise<readonly string[]> {
+  const logs = await listLogs(name, request.flags.dir);
+  return logs.length > 0 ? logs : await findInstalledLogs(request);
+}
+
+/** Returns whether all logs pass `check`. An error is thrown last, so that one lost log does not hide the others. */
+export async function checkEachLog(
+  names: readonly string[],
+  check: (name: string) => Promise<boolean>,
+  note: LogRequest['note'],
+): Promise<boolean> {
+  let haveAllPassed = true;
+  let firstError: RaftError | undefined;
+  for (const name of names) {
+    try {
+      haveAllPassed = (await check(name)) && haveAllPassed;
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      if (firstError === undefined) firstError = error;
+      else note(error.message);
+    }
+  }
+  if (firstError !== undefined) throw firstError;
+  return haveAllPassed;
+}
+
+export async function chooseInstalledLog(request: LogRequest, root = '/'): Promise<string> {
+  const [log, ...others] = await findInstalledLogs(request, root);
   if (log === undefined || others.length > 0) throw createUsageError('This machine has several logs. Name one.');
   return log;
 }
 
-export async function findInstalledLogs(request: LogRequest): Promise<readonly string[]> {
-  const { command, flags, note, codeIfMissing = 'usage' } = request;
+async function findInstalledLogs(request: LogRequest, root = '/'): Promise<readonly string[]> {
+  const { command, flags, note, program, codeIfMissing = 'usage' } = request;
   const message = flags.dir === undefined ? 'An argument is missing.' : `There is no cluster in ${flags.dir}.`;
   const failure = new RaftError(codeIfMissing, message, { suggestions: [`Name a log: ${command} LOG`] });
   if (flags.dir !== undefined) throw failure;
-  const { describeServer, requireInstalledServers } = await import('../installed-servers.ts');
-  const formatCommand = (server: { dataDirectory: string }) => `${command} ${quoteShellArg(server.dataDirectory)}`;
-  const servers = requireInstalledServers({ isJson: flags.json === true, failure, formatCommand });
+  const { describeServer, formatVerifyCommand, requireInstalledServers } = await import('../installed-servers.ts');
+  const canUse = (server: InstalledServer) => program === undefined || server.program === program;
+  const formatCommand = (server: InstalledServer) =>
+    canUse(server) ? `${command} ${quoteShellArg(server.dataDirectory)}` : formatVerifyCommand(server);
+  const servers = requireInstalledServers({ isJson: flags.json === true, failure, canUse, formatCommand }, root);
   for (const server of servers) note(`Found ${describeServer(server)}: ${formatCommand(server)}`);
   return servers.map(({ dataDirectory }) => dataDirectory);
 }

@@ -6,7 +6,7 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { chooseLog, listLogs } from '../../cli/log/choose-log.ts';
+import { chooseLog, chooseLogs, listLogs } from '../../cli/log/choose-log.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
@@ -91,7 +91,10 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const { args, argv, flags } = await this.parse(LogDiff);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
-    const names = (await Promise.all(given.map((name) => listLogs(name, flags.dir)))).flat();
+    // An installed server has only one log, which is too few without --alone.
+    const request = { command: 'raft log diff --alone', flags, note: this.note };
+    const findNames = (name?: string) => (flags.alone ? chooseLogs(name, request) : listLogs(name, flags.dir));
+    const names = (await Promise.all(given.map(findNames))).flat();
     const [firstName = ''] = names;
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
     if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);

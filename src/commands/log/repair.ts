@@ -4,10 +4,11 @@ import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -40,13 +41,16 @@ Entries known to be committed are never removed, and a copy of each changed file
 repair exists, and 73 if you pass --apply while a node is using the log.`;
 
   static override examples = [
+    '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> node2',
     '<%= config.bin %> <%= command.id %> node2 --from node1',
     '<%= config.bin %> <%= command.id %> node2 --from node1 --apply',
   ];
 
   static override args = {
-    log: requiredArgument('A log file, a data directory, or the name of a local node.'),
+    log: optionalArgument(
+      'A log file, a data directory, a cluster directory, or a local node name. Default: all local nodes. --apply and --from need a single log.',
+    ),
   };
 
   static override flags = {
@@ -62,11 +66,20 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
-    if (args.log === STDIO_PATH || (await getReadablePath(args.log)) !== args.log)
+    const names =
+      flags.apply || flags.from !== undefined
+        ? [requireNamedLog(args.log, flags)]
+        : await chooseLogs(args.log, { command: 'raft log repair', flags, note: this.note });
+    const repair = async (name: string) => (await this.#repairLog(name, flags)) !== 'refused';
+    if (!(await checkEachLog(names, repair, this.note))) this.exit(getExitCode('damaged'));
+  }
+
+  async #repairLog(name: string, flags: RepairFlags): Promise<RepairPlan['verdict']> {
+    if (name === STDIO_PATH || (await getReadablePath(name)) !== name)
       throw createUsageError('A log from standard input or an archive cannot be repaired.', [
         'Save it to a file first: raft log repair FILE',
       ]);
-    const damagedLog = await findNativeLog(args.log, flags.dir, this.note);
+    const damagedLog = await findNativeLog(name, flags.dir, this.note);
     throwIfSegmentOfLog(damagedLog.location);
     if (flags.apply) throwIfInUse(damagedLog);
     const donorLog = flags.from === undefined ? undefined : await findNativeLog(flags.from, flags.dir, this.note);
@@ -74,11 +87,13 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
       await throwIfSameLog(damagedLog, donorLog);
       await requireSameCluster(damagedLog.location, donorLog.location);
     }
-    if (flags.apply) await this.#applyRepair(damagedLog.location, donorLog);
-    else await this.#printPlan(await buildRepairPlan(damagedLog.location, donorLog));
+    if (flags.apply) return await this.#applyRepair(damagedLog.location, donorLog);
+    const plan = await buildRepairPlan(damagedLog.location, donorLog);
+    await this.#printPlan(plan);
+    return plan.verdict;
   }
 
-  async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
+  async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan['verdict']> {
     // A closed standard output must not interrupt the repair.
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
@@ -88,7 +103,7 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
       // Plan while holding the lock, because the log may change until the lock is taken.
       const plan = await buildRepairPlan(location, donorLog);
       await this.#printPlan(plan);
-      if (plan.verdict !== 'repairable') return;
+      if (plan.verdict !== 'repairable') return plan.verdict;
       const files = await withThroughputBar('Writing', async ({ update }) => {
         // Open the donor again: a `Donor` can be read only once, and planning has consumed the first instance.
         await using donor = donorLog === undefined ? undefined : await openDonor(donorLog, () => {});
@@ -96,12 +111,13 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
       });
       for (const file of files) await this.writeResult({ type: 'done', ...file }, () => formatRepairedFile(file));
       await this.#verifyRepaired(location, plan);
+      return plan.verdict;
     } finally {
       await directoryLock?.release();
     }
   }
 
-  /** Prints the plan and the entries that it would lose. Exits if no safe repair exists. */
+  /** Prints the plan and the entries that it would lose. */
   async #printPlan(plan: RepairPlan): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
@@ -119,7 +135,6 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
       await this.writeResult({ ...row, type: 'lost' }, () => formatInspectRow(row));
     }
     if (loss.entryCount + loss.damagedRangeCount > 0) this.print(formatRepairLoss(loss));
-    if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
@@ -139,6 +154,20 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
         : 'The log is repaired. The node can catch up only when another node is the leader.',
     );
   }
+}
+
+interface RepairFlags {
+  readonly apply: boolean;
+  readonly from?: string | undefined;
+  readonly dir?: string | undefined;
+}
+
+/** A repair can discard entries, so it never runs on a log that the user did not name. */
+function requireNamedLog(name: string | undefined, { apply, dir }: RepairFlags): string {
+  if (name !== undefined) return name;
+  throw createUsageError(`With ${apply ? '--apply' : '--from'}, you must name the log to repair.`, [
+    `raft log repair${dir === undefined ? '' : ` ${quoteShellArg(dir)}`}   # shows which local nodes are damaged`,
+  ]);
 }
 
 /** Replaces `--from NODE` in the suggestions with an actual node, if the log belongs to a local cluster. */

@@ -3,10 +3,11 @@ import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { requiredArgument } from '../../cli/flags/arguments.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { formatMibPerSecond, ProgressBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { getReadablePath } from '../../cli/log/find-log.ts';
+import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
+import { getReadablePath, resolveLogPath } from '../../cli/log/find-log.ts';
 import { findRemains } from '../../inspect/salvage/find-remains.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
@@ -31,8 +32,8 @@ that instead. To compare members, use raft log diff; to see how to replace the d
   static override strict = false;
 
   static override args = {
-    data: requiredArgument(
-      'The data directory of an etcd member, or a damaged database or backup. Pass every copy that you have.',
+    data: optionalArgument(
+      'The data directory of an etcd member, or a damaged database or backup. Pass every copy that you have. In a terminal, defaults to the installed etcd.',
     ),
   };
 
@@ -54,12 +55,13 @@ that instead. To compare members, use raft log diff; to see how to replace the d
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(LogSalvage);
     const { output, backup: backups = [] } = flags;
-    const paths = argv.map(String);
+    const request = { command: `raft log salvage --output ${quoteShellArg(output)}`, flags, note: this.note };
+    const paths = argv.length > 0 ? argv.map(String) : [await chooseInstalledLog({ ...request, program: 'etcd' })];
     const quotedInputs = [...paths.map(quoteShellArg), ...backups.map((name) => `--backup ${quoteShellArg(name)}`)];
     const names = { output, report: `${output}.report.ndjson`, inputs: quotedInputs.join(' ') };
     const inputs = [];
     for (const name of new Set([...paths, ...backups]))
-      inputs.push(await findRemains(await getReadablePath(name), name));
+      inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name));
     await throwIfUnwritable([output, names.report], paths);
     const { salvage } = await import('../../inspect/salvage/salvage.ts');
     const { listReportLines, renderSalvage } = await import('../../cli/log/salvage-lines.ts');

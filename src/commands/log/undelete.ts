@@ -65,7 +65,8 @@ cluster is modified.`;
     if (output !== undefined && !isChosen && since === undefined)
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs a file name.');
-    const log = args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', flags, note: this.note }));
+    const log =
+      args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);
     if (source.system !== 'etcd') throw new RaftError('unsupported', `${log} is not etcd data.`);

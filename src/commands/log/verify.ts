@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { findInstalledLogs, listLogs } from '../../cli/log/choose-log.ts';
+import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { defineLogArgument, findLog, openPackedFile } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
@@ -45,15 +45,13 @@ directory, a final object says whether the server would start, in fields such as
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const logs = await listLogs(args.log, flags.dir);
-    const request = { command: 'raft log verify', flags, note: this.note };
-    let isIntact = true;
-    for (const name of logs.length > 0 ? logs : await findInstalledLogs(request)) {
+    const names = await chooseLogs(args.log, { command: 'raft log verify', flags, note: this.note });
+    const verify = async (name: string) => {
       const stateFile = await verifyStateFile(name);
       if (stateFile !== undefined) this.#printStateFileReport(stateFile);
-      isIntact = (stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir))) && isIntact;
-    }
-    if (!isIntact) this.exit(getExitCode('damaged'));
+      return stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir));
+    };
+    if (!(await checkEachLog(names, verify, this.note))) this.exit(getExitCode('damaged'));
   }
 
   async #verifyLog(name: string, dir: string | undefined): Promise<boolean> {

@@ -1,8 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { chooseLog, listLogs } from '../../../src/cli/log/choose-log.ts';
+import { chooseInstalledLog, chooseLog, listLogs } from '../../../src/cli/log/choose-log.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 
 async function createClusterDirectory(): Promise<{ parent: string; dir: string }> {
@@ -42,4 +42,19 @@ it('looks nowhere else if --dir has no cluster', async () => {
     code: 'usage',
     message: `There is no cluster in ${parent}.`,
   });
+});
+
+it("chooses etcd's log for a command that reads no other, on a host that also runs Vault", async () => {
+  const { parent: root } = await createClusterDirectory();
+  for (const path of ['var/lib/etcd/default/member', 'opt/vault/data/raft'])
+    await mkdir(join(root, path), { recursive: true });
+  const wasTTY = process.stdout.isTTY;
+  process.stdout.isTTY = true;
+  onTestFinished(() => {
+    process.stdout.isTTY = wasTTY;
+  });
+  const request = { command: 'raft log undelete', flags: {}, note: () => {} };
+
+  expect(await chooseInstalledLog({ ...request, program: 'etcd' }, root)).toBe(join(root, 'var/lib/etcd/default'));
+  await expect(chooseInstalledLog(request, root)).rejects.toThrow('several logs');
 });

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -58,4 +58,61 @@ it('finds a removed node by name, and lists the nodes if the name is wrong', asy
   expect(removed).toMatchObject({ code: 0, stdout: expect.stringContaining('"a" = "2"') });
   expect(plan.stderr).toContain(join('raft-data', 'node2'));
   expect(wrong).toMatchObject({ code: 2, stderr: expect.stringMatching(/node9 does not exist.*diff node1 node3/s) });
+});
+
+/** Like `createLogs`, but node1 has no log, node2's second entry is damaged, and node3 is intact. */
+async function createDamagedLogs(): Promise<{ cwd: string; damagedFile: string }> {
+  const cwd = temporaryDirectory();
+  await createCluster(join(cwd, 'raft-data'), { machine: 'kv', ports: [7600, 7601, 7602] });
+  const log = Buffer.from(encodeFrames(entriesOf(['put a 1', 'put a 2', 'put a 3'].map((command) => [1, command]))));
+  for (const node of ['node1', 'node2', 'node3']) mkdirSync(join(cwd, 'raft-data', node, 'log'), { recursive: true });
+  writeFileSync(join(cwd, 'raft-data/node3', segmentName(1)), log);
+  const damagedFile = join(cwd, 'raft-data/node2', segmentName(1));
+  log.write('X', log.indexOf('put a 2'));
+  writeFileSync(damagedFile, log);
+  return { cwd, damagedFile };
+}
+
+it.each([[[]], [['raft-data']], [['--dir', 'raft-data']]])(
+  'repair and verify with %j check all nodes, even after one that has no log',
+  async (where) => {
+    const { cwd } = await createDamagedLogs();
+    const run = async (command: string) => {
+      const { code, stdout } = await raft(['log', command, ...where, '--json'], { cwd });
+      return [
+        code,
+        ...stdout
+          .trim()
+          .split('\n')
+          .map((line) => JSON.parse(line)),
+      ].filter(({ type }) => type !== 'lost');
+    };
+
+    const [repair, verify] = await Promise.all([run('repair'), run('verify')]);
+
+    const lost = { error: { message: expect.stringContaining('node1') } };
+    expect(repair).toMatchObject([66, { verdict: 'repairable' }, { verdict: 'whole' }, lost]);
+    expect(verify).toMatchObject([66, { ok: false }, { ok: true }, lost]);
+  },
+);
+
+it('repair changes no log that was not named', async () => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  const before = readFileSync(damagedFile);
+
+  const results = await Promise.all(
+    [['--apply'], ['--from', 'node3'], ['raft-data', '--apply']].map((rest) =>
+      raft(['log', 'repair', ...rest], { cwd }),
+    ),
+  );
+
+  expect(results.map(({ code }) => code)).toEqual([2, 2, 66]);
+  expect(results[0]?.stderr).toContain('With --apply, you must name the log to repair.');
+  expect(readFileSync(damagedFile)).toEqual(before);
+});
+
+it('salvage finds a local node by name, and says that it is not etcd', async () => {
+  const result = await raft(['log', 'salvage', 'node1', '--output', 'rescued.db'], { cwd: await createLogs() });
+
+  expect(result).toMatchObject({ code: 78, stderr: expect.stringContaining('node1 is not etcd data.') });
 });
