@@ -16,7 +16,7 @@ it.each(['queue.ts', 'server.ts'])('the manual shows examples/queue/%s', (file) 
 
 it('the program with createServer says what a machine without snapshots costs', () => {
   const program = blocksOf(LIBRARY).find(({ language }) => language === 'js')?.text;
-  expect(program).toMatch(/Without `snapshot` .* keeps its whole log/);
+  expect(program).toMatch(/Without `snapshot` .* keeps its entire log/);
 });
 
 it(
