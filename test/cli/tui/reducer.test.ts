@@ -1,9 +1,9 @@
-import { appendFile } from 'node:fs/promises';
+import { appendFile, readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { computeInspectorLayout } from '../../../src/cli/tui/inspector/inspector-state.ts';
 import { INSPECTOR_KEY_HELP } from '../../../src/cli/tui/screen/keys.ts';
 import { toPlainText } from '../../../src/cli/tui/screen/line.ts';
-import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { encodeFrames, FRAME_HEADER_BYTES } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
 import { fixturePath, plainLog } from '../../logfmt/logs.ts';
@@ -171,15 +171,32 @@ describe('the keys of the inspector', () => {
     ['two-bitflips', '', 'checksum-mismatch'],
     ['two-bitflips', '?z', '1'],
     ['torn-tail', '', '1'],
-  ])('find the cursor of %s, after the keys "%s" during indexing, at %s', async (name, keys, row) => {
-    const screen = await Inspected.open(fixturePath(`damaged-log/${name}.log`), SIZE);
+  ])('open %s, after the keys "%s" during indexing, at %s', async (name, keys, row) => {
+    await using dir = await TempDir.make();
+    const bytes = await readFile(fixturePath(`damaged-log/${name}.log`));
+    // Only the first frame is indexed at first, as in a log that is too long to index at once.
+    const firstFrame = bytes.subarray(0, FRAME_HEADER_BYTES + bytes.readUInt32LE(FRAME_HEADER_BYTES - 4));
+    const path = await dir.write('a.log', firstFrame);
+    const screen = await Inspected.open(path, SIZE);
     screen.state = { ...screen.state, isSeekingDamage: true };
+    await screen.tell({ type: 'indexed', progress: { doneBytes: firstFrame.length, totalBytes: bytes.length } });
     await screen.press(keys);
+    await appendFile(path, bytes.subarray(firstFrame.length));
     await screen.update();
     expect(screen.at).toBe(row);
     expect(screen.state.isSeekingDamage).toBe(false);
     await screen.press('E');
     expect(screen.frame).toContain('No damage before this row.');
+  });
+
+  it('offer no other format for damage, and keep the format of entries', async () => {
+    const screen = await Inspected.open(fixturePath('damaged-log/bitflip-command.log'), SIZE);
+    await screen.press('xe');
+    expect(screen.frame).not.toMatch(/x (text|hex)/);
+    await screen.press('x');
+    expect(screen.frame).toContain('Damage is always shown in hex.');
+    await screen.press('j');
+    expect(screen.frame).toContain('x text');
   });
 
   it('find no damage in the zeros that every crash leaves', async () => {

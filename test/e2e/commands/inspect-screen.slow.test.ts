@@ -107,6 +107,13 @@ describe('raft log inspect on a terminal', () => {
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
   });
 
+  it('follows the end of a damaged log, and does not move to the damage', async () => {
+    const terminal = inspect(damagedLog(), ['--follow']);
+    await terminal.shows(
+      (text) => at(300).test(text) && text.includes('following') && text.includes('1 damaged range'),
+    );
+  });
+
   it('shows what was chosen alone, and sends no colours if it is asked not to', async () => {
     const args = ['--where', 'key.endsWith("99")'];
     const terminal = inspect(damagedLog(), args, { columns: 100, env: { NO_COLOR: '1' } });

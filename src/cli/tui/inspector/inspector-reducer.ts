@@ -21,6 +21,7 @@ import {
   type TimeSearch,
 } from './inspector-state.ts';
 import { buildInspectorHelp } from './inspector-view.tsx';
+import { findRow } from './list-view.ts';
 import {
   jumpIfFound,
   jumpRememberingOrigin,
@@ -264,6 +265,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
     case 'o':
       return { ...state, storeKeyPosition: state.storeKeyPosition + 1 };
     case 'x':
+      if (findRow(log, state.cursor)?.type === 'damage') return { ...state, message: 'Damage is always shown in hex.' };
       return { ...state, chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex', detailTop: 0 };
     case 'y':
       return { ...state, copyRequestCount: state.copyRequestCount + 1 };

@@ -73,7 +73,7 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
   const lower = detail?.dump ? buildDumpPanel(detail.dump) : buildStatePreview(data, { ...side, rows: spareRows });
   const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower) : []), ...sides];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
-  return { size, helpTop, isWide, list, details, ...renderStatusBar(state) };
+  return { size, helpTop, isWide, list, details, ...renderStatusBar(state, data.log) };
 }
 
 function renderPanes(state: InspectorState, data: InspectorData) {
@@ -202,7 +202,7 @@ function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionL
 }
 
 /** Renders the prompt, a message, a read error or the keys, with background activity on the right. */
-function renderStatusBar(state: InspectorState): Pick<InspectorView, 'status' | 'statusRight'> {
+function renderStatusBar(state: InspectorState, log: RowLookup): Pick<InspectorView, 'status' | 'statusRight'> {
   const { prompt, message, readError, size } = state;
   if (prompt !== undefined) return { status: renderPrompt(prompt, size.columns), statusRight: [] };
   const activity = listActivities(state).join(', ');
@@ -210,16 +210,17 @@ function renderStatusBar(state: InspectorState): Pick<InspectorView, 'status' | 
   const statusRight = activity === '' ? [] : line(activity, 'note');
   if (message !== undefined)
     return { status: line(message, 'note'), statusRight: measureText(message) <= room ? statusRight : [] };
-  return { status: readError === undefined ? renderKeyBar(state, room) : line(readError, 'fatal'), statusRight };
+  return { status: readError === undefined ? renderKeyBar(state, log, room) : line(readError, 'fatal'), statusRight };
 }
 
-function renderKeyBar(state: InspectorState, columns: number): Line {
+function renderKeyBar(state: InspectorState, log: RowLookup, columns: number): Line {
+  const formatKey: KeyHelp = ['x', state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'];
   const keys: readonly KeyHelp[] = [
     ['?', 'help'],
     ['q', 'quit'],
     state.pane === 'detail' ? ['Esc', 'list'] : ['Enter', 'view'],
     ['/', 'search'],
-    ['x', state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'],
+    ...(findRow(log, state.cursor)?.type === 'damage' ? [] : [formatKey]),
     ['e', 'damage'],
     ['s', 'state'],
     ['&', 'filter'],
