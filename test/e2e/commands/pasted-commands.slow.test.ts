@@ -25,7 +25,7 @@ const ROWS: readonly Row[] = [
   {
     when: 'a cluster has started',
     typed: ['cluster up -n 3 --tls --base-port 0 --detach DIR'],
-    prints: ["command 'put greeting hello'", 'kv get greeting', 'status', 'log inspect node1', 'cluster down'],
+    prints: ['kv put greeting hello', 'kv get greeting', 'status', 'log inspect node1', 'cluster down'],
     leavesStopped: ['node1', 'node2', 'node3'],
   },
   {
