@@ -41,7 +41,8 @@ export async function throwIfLogLost(path: string): Promise<void> {
     {
       suggestions: [
         `If ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files were moved, put them back.`,
-        'Otherwise replace the node with a new one: a new id and an empty data directory.',
+        'Otherwise, if the other nodes have a leader, restart this node: it copies their data. If not:',
+        'raft recover plan   # shows what the other logs can restore',
       ],
     },
   );
