@@ -13,7 +13,7 @@ interface LogRequest {
   readonly note: (text: string) => void;
   readonly codeIfMissing?: 'usage' | 'no-such-file';
   /** Set if the command reads the data of this program only. */
-  readonly program?: InstalledServer['program'];
+  readonly program?: InstalledServer['program'] | 'raft';
 }
 
 /** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this machine. */
@@ -38,25 +38,26 @@ export async function chooseLogs(name: string | undefined, request: LogRequest):
   return logs.length > 0 ? logs : await findInstalledLogs(request);
 }
 
-/** Returns whether all logs pass `check`. An error is thrown last, so that one lost log does not hide the others. */
+/** Returns whether all logs pass `check`. Errors are combined and thrown last, so that every log is checked. */
 export async function checkEachLog(
   names: readonly string[],
   check: (name: string) => Promise<boolean>,
-  note: LogRequest['note'],
 ): Promise<boolean> {
   let haveAllPassed = true;
-  let firstError: RaftError | undefined;
+  const errors: RaftError[] = [];
   for (const name of names) {
     try {
       haveAllPassed = (await check(name)) && haveAllPassed;
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      if (firstError === undefined) firstError = error;
-      else note(error.message);
+      errors.push(error);
     }
   }
-  if (firstError !== undefined) throw firstError;
-  return haveAllPassed;
+  const [first, second] = errors;
+  if (first === undefined) return haveAllPassed;
+  if (second === undefined) throw first;
+  const suggestions = [...new Set(errors.flatMap((error) => error.suggestions))];
+  throw new RaftError(first.code, errors.map(({ message }) => message).join(' '), { suggestions, cause: first });
 }
 
 export async function chooseInstalledLog(request: LogRequest, root = '/'): Promise<string> {

@@ -17,7 +17,7 @@ import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { listBackup } from '../../operate/backup/directory.ts';
 import { type Cluster, getNodePaths } from '../../operate/local/cluster-format.ts';
-import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
+import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
 import { optionalArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
@@ -122,7 +122,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];
     const [firstNodeName] = nodeNames;
     if (firstNodeName === undefined) throw error;
-    const example = `Use one of its nodes, for example: raft log inspect ${firstNodeName}${formatDirFlagIfNeeded(resolve(path))}`;
+    const example = `Use the directory of one node, such as ${quoteShellArg(join(path, firstNodeName))}.`;
     throw new RaftError(code, isCluster ? `${path} is a cluster directory, not a log.` : message, {
       suggestions: [isCluster ? example : `Use a log file, a data directory, or a node: ${nodeNames.join(', ')}.`],
       cause: error,

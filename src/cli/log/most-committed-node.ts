@@ -1,12 +1,13 @@
 import { dirname, resolve } from 'node:path';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import { locateLog } from '../../inspect/source/locate.ts';
+import { verifyLog } from '../../inspect/source/verify.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 
-/** Returns the node of a local cluster whose log contains the most entries that are known to be committed. */
+/** Returns the node of a local cluster with the most entries known to be committed. An intact log wins a tie. */
 export async function findMostCommittedNode(dir: string | undefined): Promise<ClusterNode> {
   const { nodes } = await requireCluster(dir, 'Or name a log: raft log blame KEY LOG');
   return requirePresent(await pickMostCommitted(nodes), 'a node of the cluster');
@@ -30,5 +31,13 @@ async function pickMostCommitted(nodes: readonly ClusterNode[]): Promise<Cluster
     ),
   );
   const highestCommitIndex = commitIndexes.reduce(maxBigInt, 0n);
-  return nodes[commitIndexes.indexOf(highestCommitIndex)];
+  const candidates = nodes.filter((_, i) => commitIndexes[i] === highestCommitIndex);
+  if (candidates.length > 1) for (const node of candidates) if (await isIntact(node).catch(() => false)) return node;
+  return candidates[0];
+}
+
+async function isIntact({ dataDir }: ClusterNode): Promise<boolean> {
+  // The node may be running, and a write in progress is not damage.
+  for await (const { ok } of verifyLog(await locateLog(dataDir), { writerStatus: 'unknown' })) if (!ok) return false;
+  return true;
 }

@@ -91,8 +91,8 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const { args, argv, flags } = await this.parse(LogDiff);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
-    // An installed server has only one log, which is too few without --alone.
     const request = { command: 'raft log diff --alone', flags, note: this.note };
+    // An installed server has only one log, which is too few without --alone.
     const findNames = (name?: string) => (flags.alone ? chooseLogs(name, request) : listLogs(name, flags.dir));
     const names = (await Promise.all(given.map(findNames))).flat();
     const [firstName = ''] = names;

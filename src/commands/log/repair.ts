@@ -69,9 +69,9 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
     const names =
       flags.apply || flags.from !== undefined
         ? [requireNamedLog(args.log, flags)]
-        : await chooseLogs(args.log, { command: 'raft log repair', flags, note: this.note });
+        : await chooseLogs(args.log, { command: 'raft log repair', program: 'raft', flags, note: this.note });
     const repair = async (name: string) => (await this.#repairLog(name, flags)) !== 'refused';
-    if (!(await checkEachLog(names, repair, this.note))) this.exit(getExitCode('damaged'));
+    if (!(await checkEachLog(names, repair))) this.exit(getExitCode('damaged'));
   }
 
   async #repairLog(name: string, flags: RepairFlags): Promise<RepairPlan['verdict']> {
@@ -90,6 +90,11 @@ repair exists, and 73 if you pass --apply while a node is using the log.`;
     if (flags.apply) return await this.#applyRepair(damagedLog.location, donorLog);
     const plan = await buildRepairPlan(damagedLog.location, donorLog);
     await this.#printPlan(plan);
+    if (plan.verdict === 'repairable' && !this.jsonEnabled()) {
+      const fromFlag = donorLog === undefined ? '' : ` --from ${quoteShellArg(donorLog.location.path)}`;
+      const command = `raft log repair ${quoteShellArg(damagedLog.location.path)}${fromFlag} --apply`;
+      this.note(`Nothing was changed. To apply this plan: ${command}`);
+    }
     return plan.verdict;
   }
 
@@ -163,10 +168,10 @@ interface RepairFlags {
 }
 
 /** A repair can discard entries, so it never runs on a log that the user did not name. */
-function requireNamedLog(name: string | undefined, { apply, dir }: RepairFlags): string {
+function requireNamedLog(name: string | undefined, { apply }: RepairFlags): string {
   if (name !== undefined) return name;
   throw createUsageError(`With ${apply ? '--apply' : '--from'}, you must name the log to repair.`, [
-    `raft log repair${dir === undefined ? '' : ` ${quoteShellArg(dir)}`}   # shows which local nodes are damaged`,
+    'raft log repair   # shows which local nodes are damaged',
   ]);
 }
 

@@ -13,6 +13,7 @@ import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 const BACKUP_ADVICE = 'To look further back, add a backup from before the deletion: --backup FILE';
 
@@ -69,7 +70,10 @@ cluster is modified.`;
       args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);
-    if (source.system !== 'etcd') throw new RaftError('unsupported', `${log} is not etcd data.`);
+    if (source.system !== 'etcd')
+      throw new RaftError('unsupported', `${log} is not etcd data.`, {
+        suggestions: [`raft log blame KEY ${quoteShellArg(log)}   # shows the earlier values of a key`],
+      });
     this.note(describeTimeFlags({ since, until }));
     const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
     const { planUndelete } = await import('../../inspect/undelete/plan.ts');

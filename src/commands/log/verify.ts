@@ -51,7 +51,7 @@ directory, a final object says whether the server would start, in fields such as
       if (stateFile !== undefined) this.#printStateFileReport(stateFile);
       return stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir));
     };
-    if (!(await checkEachLog(names, verify, this.note))) this.exit(getExitCode('damaged'));
+    if (!(await checkEachLog(names, verify))) this.exit(getExitCode('damaged'));
   }
 
   async #verifyLog(name: string, dir: string | undefined): Promise<boolean> {

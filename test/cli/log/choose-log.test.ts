@@ -56,5 +56,11 @@ it("chooses etcd's log for a command that reads no other, on a host that also ru
   const request = { command: 'raft log undelete', flags: {}, note: () => {} };
 
   expect(await chooseInstalledLog({ ...request, program: 'etcd' }, root)).toBe(join(root, 'var/lib/etcd/default'));
+  await expect(chooseInstalledLog({ ...request, program: 'raft' }, root)).rejects.toMatchObject({
+    code: 'usage',
+    suggestions: [/^raft log verify .*etcd/, /^raft log verify .*vault/, /^Name a log/].map((each) =>
+      expect.stringMatching(each),
+    ),
+  });
   await expect(chooseInstalledLog(request, root)).rejects.toThrow('several logs');
 });

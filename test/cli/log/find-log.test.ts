@@ -27,6 +27,6 @@ it('names the nodes, and how to name one, to whoever names the directory of thei
   await expect(findLog(cluster, undefined, () => {})).rejects.toMatchObject({
     code: 'no-such-file',
     message: `${cluster} is a cluster directory, not a log.`,
-    suggestions: [`Use one of its nodes, for example: raft log inspect node1 --dir ${cluster}`],
+    suggestions: [`Use the directory of one node, such as ${cluster}/node1.`],
   });
 });

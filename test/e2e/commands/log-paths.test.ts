@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -95,6 +95,34 @@ it.each([[[]], [['raft-data']], [['--dir', 'raft-data']]])(
     expect(verify).toMatchObject([66, { ok: false }, { ok: true }, lost]);
   },
 );
+
+it('verify names every node that has no log in its JSON error', async () => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  rmSync(damagedFile);
+
+  const { stdout } = await raft(['log', 'verify', '--json'], { cwd });
+
+  expect(JSON.parse(stdout.trim().split('\n').at(-1) ?? '').error.message).toMatch(/node1.*node2/);
+});
+
+it('reads an intact log by default, if it has as many committed entries as a damaged one', async () => {
+  const { cwd } = await createDamagedLogs();
+
+  const { code, stdout, stderr } = await raft(['log', 'state'], { cwd });
+
+  expect([code, stdout, stderr]).toEqual([0, expect.stringContaining('a = 3'), expect.stringContaining('node3')]);
+});
+
+it('repair follows its plan with the command that applies it', async () => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  const where = ['--dir', join(cwd, 'raft-data')];
+
+  const { stderr } = await raft(['log', 'repair', 'node2', '--from', 'node3', ...where]);
+  const [, suggested = ''] = /Nothing was changed\. .*: raft (.*)/.exec(stderr) ?? [];
+
+  expect(await raft(suggested.split(' '))).toMatchObject({ code: 0 });
+  expect(readFileSync(damagedFile)).toEqual(readFileSync(damagedFile.replace('node2', 'node3')));
+});
 
 it('repair changes no log that was not named', async () => {
   const { cwd, damagedFile } = await createDamagedLogs();
