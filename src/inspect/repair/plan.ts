@@ -12,7 +12,7 @@ import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from '.
 
 /** Returns the command to run if the log in a data directory cannot be repaired. */
 export function suggestNodeRejoin(directory: string): string {
-  return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must be running`;
+  return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must have a leader`;
 }
 
 export type RepairAction = { readonly segment: SegmentFile; readonly offset: number; readonly why: string } & (
@@ -101,7 +101,8 @@ class RepairPlanner {
     if (donorRepeatedIndex !== undefined)
       return refuse(`The other log jumps back to index ${donorRepeatedIndex}, so it is damaged too.`);
     if (this.#repairedLastIndex < committedIndex) {
-      const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be truncated.`;
+      const subject = this.#donor === undefined ? "Without another node's log, it" : 'It';
+      const why = `${subject} could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be truncated.`;
       return refuse(why, this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : []);
     }
     const lastLostIndex = this.#abstainThrough;
