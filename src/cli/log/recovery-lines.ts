@@ -1,11 +1,20 @@
-// The advice of `raft log diff`: how to recover if the quorum is lost, and how to examine the damaged logs.
+// The advice of `raft log diff`: how to examine or repair the damaged logs, and how to recover if the quorum is lost.
 
 import type { RecoveryChoice } from '../../inspect/report/recovery-source.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** `onlyLog` is the argument of `--alone`. */
 export function renderRecovery(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
-  return [...(choice.warnings ?? []), ...renderAdvice(choice, onlyLog)];
+  return [...(choice.warnings ?? []), ...renderRepairs(choice), ...renderAdvice(choice, onlyLog)];
+}
+
+/** Repairs come before a recovery, because they can restore the quorum without dropping a member or an entry. */
+function renderRepairs({ repairs = [] }: RecoveryChoice): readonly string[] {
+  if (repairs.length === 0) return [];
+  return [
+    'If the cluster has a leader, restart the damaged nodes one at a time. If not, preview a repair:',
+    ...repairs.map(({ log, donor }) => `  raft log repair ${quoteShellArg(log)} --from ${quoteShellArg(donor)}`),
+  ];
 }
 
 function renderAdvice(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {

@@ -45,6 +45,8 @@ export interface RecoveryChoice {
     | undefined;
   /** What to know before following any of the advice. */
   readonly warnings?: readonly string[];
+  /** Each of raft's own logs that is damaged, with the log most likely to have its missing entries. */
+  readonly repairs?: readonly { readonly log: string; readonly donor: string }[];
 }
 
 export interface ExaminedLog extends ServerLog {
@@ -120,6 +122,7 @@ export async function chooseRecoverySource(
     damagedServers: [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)],
     rescue: suggestRescue(ahead, servers),
     warnings: [...orphans.map(warnAgainstStart), ...compareMemberLists(servers)],
+    repairs: format === undefined ? pairWithDonors(candidates) : [],
   };
   if (restorable !== undefined && keptIndex > intactIndex) {
     const loss = describeLoss(keptIndex, candidates);
@@ -174,6 +177,19 @@ function suggestRescue(ahead: readonly ServerData[], all: readonly ServerData[])
     .find((each) => each.suggestRescue);
   const steps = server?.suggestRescue?.(all.filter((each) => each !== server).map(({ name }) => quoteShellArg(name)));
   return server && steps && { log: server.name, steps, isKnownNewest: !isProgressUnknown(server) };
+}
+
+/** A donor may be damaged too, in another place, so an intact log only wins a tie. */
+function pairWithDonors(candidates: readonly Candidate[]) {
+  const donors = candidates.toSorted(
+    (a, b) => compareBigInts(b.data.commitIndex, a.data.commitIndex) || Number(a.isLogDamaged) - Number(b.isLogDamaged),
+  );
+  return candidates
+    .filter(({ isLogDamaged }) => isLogDamaged)
+    .flatMap((damaged) => {
+      const donor = donors.find((each) => each !== damaged);
+      return donor === undefined ? [] : { log: damaged.log.name, donor: donor.log.name };
+    });
 }
 
 function warnAgainstStart({ name }: ServerData): string {

@@ -156,11 +156,27 @@ describe('a cluster of three', () => {
     await cluster.do('cluster start node2');
   });
 
-  async function damage(name: string): Promise<void> {
+  it('keeps every key and member if most logs are damaged, with the repairs that diff suggests', async () => {
+    await cluster.do('cluster down');
+    // Either damaged log may be chosen to repair the other, so the damage is in different entries.
+    const fourth = await cluster.run('log', 'inspect', 'node2', '--from', '4', '--to', '4', '--json');
+    await Promise.all([damage('node1'), damage('node2', JSON.parse(fourth.stdout).offset)]);
+
+    const { stdout } = await cluster.run('log', 'diff');
+    const repairs = [...stdout.matchAll(/^ {2}raft (log repair .*)/gm)].map(([, command]) => command);
+
+    expect(stdout).toMatch(/repair \S+node1 --from \S+\n.*repair \S+node2 --from \S+\nIf most members are lost/);
+    for (const repair of repairs) await cluster.do(`${repair} --apply`);
+    await cluster.do('cluster up --detach');
+    expect(await cluster.run('kv', 'get', 'b')).toMatchObject({ code: 0, stdout: expect.stringContaining('2') });
+    expect(await cluster.pids()).toHaveLength(3);
+  });
+
+  /** Damages the frame at `offset`. Frames follow it, so it is not mistaken for a torn tail. */
+  async function damage(name: string, offset = 0): Promise<void> {
     const segment = join((await cluster.node(name)).dataDir, 'log', '00000000000000000001.log');
     const bytes = await readFile(segment);
-    // In the first frame this is not a torn tail.
-    bytes[25] = 0xff;
+    bytes[offset + 25] = 0xff;
     await writeFile(segment, bytes);
   }
 

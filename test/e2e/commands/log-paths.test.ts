@@ -124,6 +124,18 @@ it('repair follows its plan with the command that applies it', async () => {
   expect(readFileSync(damagedFile)).toEqual(readFileSync(damagedFile.replace('node2', 'node3')));
 });
 
+it('diff suggests repairing each damaged log from an intact one', async () => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  writeFileSync(damagedFile.replace('node2', 'node1'), readFileSync(damagedFile));
+
+  const { stdout } = await raft(['log', 'diff', 'node1', 'node2', 'node3'], { cwd });
+
+  expect(stdout.match(/raft log repair .*/g)).toEqual([
+    'raft log repair node1 --from node3',
+    'raft log repair node2 --from node3',
+  ]);
+});
+
 it('repair changes no log that was not named', async () => {
   const { cwd, damagedFile } = await createDamagedLogs();
   const before = readFileSync(damagedFile);
