@@ -14,10 +14,8 @@ export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates in the directory of a certificate authority (CA).';
 
   static override description =
-    prose`Reissues the files from raft tls issue with new keys. Copy them over the old ones in any order: nodes and
-clients reload them without a restart. To rotate the CA too, renew with --new-ca and distribute all files, then renew
-with --forget-old-ca and distribute them again. After that last step, nodes reject the old CA's certificates and tokens
-on new connections. To close existing connections, restart each node.`;
+    prose`Reissues the files from raft tls issue with new keys, to be copied over the old ones. To replace the CA too,
+follow the steps in docs/guides/tls.md: distribute the files from --new-ca before you use --forget-old-ca.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
