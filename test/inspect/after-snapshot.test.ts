@@ -18,7 +18,7 @@ import { collect, segmentName, TempDir } from './temp-dir.ts';
 
 const ENTRIES = entriesOf(Array.from({ length: 9 }, (_, i) => [1, `put key-${i % 3} ${i + 1}`]));
 
-/** A data directory whose log begins with entry 5, with the state after entry 6. */
+/** A data directory whose log starts at entry 5, with the state after entry 6. */
 async function compactedLog(dir: TempDir): Promise<LogLocation> {
   const machine = new SessionMachine(new KvMachine());
   for (const { index, command } of ENTRIES.slice(0, 6)) machine.apply(index, command);

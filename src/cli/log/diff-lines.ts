@@ -140,7 +140,7 @@ function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
   const newestLog = logs.find(({ standing }) => standing === 'newest');
   const newestLastIndex = newestLog?.newerState?.index ?? newestLog?.last;
   if (newestLastIndex === undefined || newestLastIndex === null || newest.length === logs.length) return [];
-  const logsByStanding = new Map([[`the newest, up to ${newestLastIndex}`, [...newest]]]);
+  const logsByStanding = new Map([[`most up to date (index ${newestLastIndex})`, [...newest]]]);
   for (const log of logs) {
     const description = describeStanding(log, newestLastIndex);
     if (description !== undefined)
@@ -156,10 +156,10 @@ function describeStanding(
   const last = newerState?.index ?? lastInLog;
   if (standing === 'newest' || last === null) return undefined;
   if (standing === 'unknown') return 'ends before the newest log begins, so they cannot be compared';
-  const agreement = agreesThrough === null ? 'no entry is known to be the same' : `the same up to ${agreesThrough}`;
+  const agreement = agreesThrough === null ? 'no entry is known to match' : `matches up to ${agreesThrough}`;
   if (deposed !== null) return `${agreement}; ${describeDeposedEntries(deposed)}`;
   const missing = pluralize(BigInt(newestLastIndex) - BigInt(last), 'entry', 'entries');
-  return `${agreement}, ${missing} behind${endsInDamage ? ', unless its damaged tail had more' : ''}`;
+  return `${agreement}, ${missing} behind${endsInDamage ? ', not counting its damaged tail' : ''}`;
 }
 
 function describeDeposedEntries({ from, to, terms, isReplaced }: DeposedEntries): string {

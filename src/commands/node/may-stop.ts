@@ -58,7 +58,9 @@ Reservations require the key-value store.`;
       onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`, process.stderr)),
     });
     const reservationNote =
-      flags.reserve === undefined ? '' : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
+      flags.reserve === undefined
+        ? ''
+        : ` It is reserved for ${formatDuration(flags.reserve)}, or until it has restarted.`;
     this.printResult(permit, () =>
       escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`),
     );

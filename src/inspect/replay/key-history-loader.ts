@@ -144,7 +144,7 @@ export class KeyHistoryLoader {
 }
 
 function describeFailure({ code, message }: RaftError): string {
-  return code === 'damaged' ? 'What it changed is unknown, because the log before it is damaged.' : message;
+  return code === 'damaged' ? 'Unknown, because an earlier part of the log is damaged.' : message;
 }
 
 /** One pass over the log from its start. Its `ChangeWindow` keeps the changes near the queried entry. */

@@ -109,7 +109,7 @@ function requireCommittedEntries(scanned: ScannedLog, commitIndex: LogIndex, dir
   const path = scanned.segments.at(-1)?.path ?? LOG_DIRECTORY;
   const whereLogEnds =
     tornTail === undefined
-      ? `The log in ${directory} ends with entry ${lastIndex}`
+      ? `The log in ${directory} ends at entry ${lastIndex}`
       : `${directory}/${path} is torn at offset ${tornTail.offset} (torn-tail), after entry ${lastIndex}`;
   throw createDamagedLogError(
     directory,

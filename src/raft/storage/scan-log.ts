@@ -75,7 +75,7 @@ function findPrecedingTermRun(index: LogIndex, snapshot: SnapshotInfo | undefine
 }
 
 function describeMissingPrefix(directory: string, firstIndex: LogIndex): string {
-  return `The log in ${directory} begins with entry ${firstIndex}, and no intact snapshot has the entries before it.`;
+  return `The log in ${directory} starts at entry ${firstIndex}, and no intact snapshot has the entries before it.`;
 }
 
 export function createDamagedLogError(directory: string, message: string): RaftError {

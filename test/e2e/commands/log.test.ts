@@ -50,7 +50,7 @@ it('raft log verify says whether a server of another system would start, also as
   const [plain, json] = await Promise.all([raft(['log', 'verify', member]), raft(['log', 'verify', member, '--json'])]);
 
   expect([plain.code, json.code]).toEqual([65, 65]);
-  const failure = 'Do not start etcd: its log ends with entry 41, but its state has entry 80.';
+  const failure = 'Do not start etcd: its log ends at entry 41, but its database is at entry 80.';
   expect(plain.stdout).toContain(`\n${failure}\n`);
   expect(jsonLines(json.stdout).at(-1)).toMatchObject({
     system: 'etcd',

@@ -98,7 +98,7 @@ describe('the story of a key', () => {
     const teller = await tellerOf(dir, commands, { damagedAt: 6 });
 
     expect(await teller.tell('k', 5n)).toMatchObject({ previous: { index: '4' }, next: undefined });
-    expect(await teller.tell('k', 8n)).toMatch(/log before it is damaged/);
+    expect(await teller.tell('k', 8n)).toMatch(/earlier part of the log is damaged/);
     expect(await teller.tell('k', 2n)).toMatchObject({ previous: { index: '1' }, next: { index: '3' } });
   });
 });

@@ -35,7 +35,7 @@ const AFTER_MAIL = { next: 2, jobs: { $map: [[1, 'mail']] } };
 
 const writeLog = async (dir: TempDir) => locateLog(await dir.write('queue.log', encodeFrames(ENTRIES)));
 
-/** Writes a data directory whose log begins with entry 4. */
+/** Writes a data directory whose log starts at entry 4. */
 async function writeCompactedLog(dir: TempDir) {
   const location = await writeLog(dir);
   const replay = await startReplay(location, { machine });

@@ -123,10 +123,10 @@ describe('a comparison of logs', () => {
       empty: [log(''), 0],
     });
     expect(renderDiffSummary(summary).split('\n').slice(-4)).toEqual([
-      'newest, equal: the newest, up to 5',
-      'behind, behindToo: the same up to 3, 2 entries behind',
-      'deposed: the same up to 3; entries 4 to 6 are from a deposed leader (term 3), and others were committed instead',
-      'early: the same up to 1, 4 entries behind',
+      'newest, equal: most up to date (index 5)',
+      'behind, behindToo: matches up to 3, 2 entries behind',
+      'deposed: matches up to 3; entries 4 to 6 are from a deposed leader (term 3), and others were committed instead',
+      'early: matches up to 1, 4 entries behind',
     ]);
   });
 
@@ -178,8 +178,8 @@ describe('a comparison of logs', () => {
       '  3 to 4  term 3  two',
       '',
       'Entries up to 3 are committed. The logs do not show whether later ones are.',
-      'one: the newest, up to 4',
-      'two: the same up to 2; entries 3 to 4 are from a deposed leader (term 3), and others were committed instead',
+      'one: most up to date (index 4)',
+      'two: matches up to 2; entries 3 to 4 are from a deposed leader (term 3), and others were committed instead',
     ]);
   });
 

@@ -47,7 +47,7 @@ it.each(['deleted', 'lost pages', 'cut file', 'several'] as const)(
   },
 );
 
-it('is complete with nothing but a log that begins with entry 1', async () => {
+it('is complete with nothing but a log that starts at entry 1', async () => {
   const result = await judge({ source: single, seed: 0, damage: 'deleted', log: 'intact' });
   expect(result).toMatchObject({ faults: [], undetectedCount: 0, isComplete: true });
 });

@@ -77,7 +77,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
     await disk.unlink('snapshots/00000000000000000020.snapshot');
     await expect(open(disk)).rejects.toMatchObject({
       code: 'damaged',
-      message: expect.stringContaining('begins with entry 19, and no intact snapshot has the entries before it'),
+      message: expect.stringContaining('starts at entry 19, and no intact snapshot has the entries before it'),
     });
   });
 

@@ -173,7 +173,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
     await store.saveCommitHint(logIndex(7));
     await store.close();
     await tamper(disk, FIRST, 6 * 74, new Uint8Array(4 * 74));
-    await expectRefusal(disk, /The log in data ends with entry 6, but entries up to 7 are known to be committed/);
+    await expectRefusal(disk, /The log in data ends at entry 6, but entries up to 7 are known to be committed/);
   });
 
   it('refuses bit rot before the last frame, with file, offset and kind', async () => {
@@ -216,7 +216,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
     const disk = await make();
     await withThreeSegments(disk);
     await disk.unlink(FIRST);
-    await expectRefusal(disk, /begins with entry 10, and no intact snapshot has the entries before it/);
+    await expectRefusal(disk, /starts at entry 10, and no intact snapshot has the entries before it/);
   });
 
   it.each([

@@ -127,7 +127,7 @@ async function listWalNames(files: ServerFiles): Promise<readonly string[]> {
   return (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
 }
 
-/** A restored log also begins with entry 1, but records a snapshot in term 1, in which no leader exists. */
+/** A restored log also starts at entry 1, but records a snapshot in term 1, in which no leader exists. */
 function isRestored(wal: StartupWalReader): boolean {
   return wal.snapshots.some(({ term }) => term === 1);
 }

@@ -45,14 +45,11 @@ function findFailureFrom(memberFiles: MemberFiles & StartFromSnapshot, log: Chec
         ...createWontStartFailure('member/snap/db is missing or empty', error),
         notes: ['If this is only a copy of the log, copy that file too.'],
       };
-    return createWontStartFailure(
-      `its state ends with entry ${appliedIndex}, before the snapshot ${snapshotIndex}`,
-      error,
-    );
+    return createWontStartFailure(`its state is at entry ${appliedIndex}, before the snapshot ${snapshotIndex}`, error);
   }
   if (commitIndex > lastIndex)
     return createWontStartFailure(
-      `its log ends with entry ${lastIndex}, but entries up to ${commitIndex} are committed`,
+      `its log ends at entry ${lastIndex}, but entries up to ${commitIndex} are committed`,
       `state.commit ${commitIndex} is out of range`,
     );
   if (selfRemovalIndex > 0)
@@ -90,7 +87,7 @@ function findLostEnd({ database, wal }: MemberFiles, lastIndex: number): Startup
   const appliedIndex = database?.consistentIndex ?? 0;
   if (appliedIndex > lastIndex)
     return {
-      text: `Do not start etcd: its log ends with entry ${lastIndex}, but its state has entry ${appliedIndex}.`,
+      text: `Do not start etcd: its log ends at entry ${lastIndex}, but its database is at entry ${appliedIndex}.`,
       notes: [
         ...(database?.members.length === 1
           ? []

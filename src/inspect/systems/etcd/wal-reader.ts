@@ -147,7 +147,7 @@ export class WalReader implements ForeignReader {
     const lastIndex = maxBigInt(lastEntry?.index ?? 0n, snapshotIndex);
     const { commit } = this.#hardState;
     if (isGapAllowed || commit <= lastIndex) return;
-    const detail = `the log ends with entry ${lastIndex}, but entries up to ${commit} are committed`;
+    const detail = `the log ends at entry ${lastIndex}, but entries up to ${commit} are committed`;
     this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
   }
 

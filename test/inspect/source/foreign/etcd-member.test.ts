@@ -70,7 +70,7 @@ const MEMBERS: readonly (readonly [string, string, Damage, string | undefined])[
     'a log that ends before its state',
     'end-lost',
     () => {},
-    'Do not start etcd: its log ends with entry 41, but its state has entry 80.',
+    'Do not start etcd: its log ends at entry 41, but its database is at entry 80.',
   ],
   [
     'a damaged entry',
@@ -88,7 +88,7 @@ const MEMBERS: readonly (readonly [string, string, Damage, string | undefined])[
     'a damaged length, at which etcd cuts the log',
     'kubernetes',
     write(WAL, RECORD + 2, Uint8Array.of(1)),
-    'Do not start etcd: its log ends with entry 30, but its state has entry 61.',
+    'Do not start etcd: its log ends at entry 30, but its database is at entry 61.',
   ],
   [
     'a damaged snapshot, without which etcd reads more of the log',

@@ -53,7 +53,7 @@ it('a log that has lost its end is continued by its database', async () => {
   expect(revisions).toEqual(Array.from({ length: 42 }, (_, i) => i + 2));
 });
 
-describe('the state of a log that begins with entry 1', () => {
+describe('the state of a log that starts at entry 1', () => {
   it('comes from the database behind damage', async () => {
     const intact = await locateAnyLog(fixturePath('etcd/kubernetes'));
     const damaged = await locateDamagedEtcd();

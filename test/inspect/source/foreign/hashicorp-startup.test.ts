@@ -35,7 +35,7 @@ const patch =
     writeFileSync(join(directory, name), content);
   };
 
-/** Sets a byte in a command of Nomad's log, whose snapshot ends with entry 28. */
+/** Sets a byte in a command of Nomad's log, whose snapshot ends at entry 28. */
 function patchCommand(index: number, position: number, byte: number): Change {
   const { offset = 0, command = [] } = readForeign(RAFT_BOLTDB, HEALTHY_LOG).entries[index - 1] ?? {};
   return patch(RAFT_DB, HEALTHY_LOG.indexOf(Buffer.from(command), offset) + position, [byte]);
@@ -236,7 +236,7 @@ describe('Vault', () => {
 
   it('cannot read the deleted entries that stay in a file of raft/wal', async () => {
     const { failure } = await verifyChanged('vault-old-state');
-    expect(failure).toBe('Vault would not start: its state ends with entry 39, but its log begins with entry 90.');
+    expect(failure).toBe('Vault would not start: its state is at entry 39, but its log starts at entry 90.');
   });
 
   it('is not harmed by damage in those entries', async () => {

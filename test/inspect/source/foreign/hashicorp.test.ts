@@ -139,11 +139,11 @@ describe('whether a server would start', () => {
       'consul',
       async (dir) => await rm(join(dir.path, 'raft/snapshots'), { recursive: true }),
     );
-    expect(lost.failure).toBe('Consul would not start: it has no snapshot, but its log begins with entry 66.');
+    expect(lost.failure).toBe('Consul would not start: it has no snapshot, but its log starts at entry 66.');
     const damaged = await verdictOn('consul', damage(`${NEWEST}/state.bin`, 3_000));
     expect(damaged).toMatchObject({
       ok: false,
-      failure: 'Consul would not start: its state ends with entry 40, but its log begins with entry 66.',
+      failure: 'Consul would not start: its state is at entry 40, but its log starts at entry 66.',
     });
     // The command does nothing if another server has gone on alone, and knows this one no more.
     expect(damaged.text).toContain(
@@ -254,7 +254,7 @@ describe('whether a server would start', () => {
         await dir.write(segment, readFileSync(join(dir.path, segment)).subarray(0, 10_000));
       });
       expect(ok).toBe(false);
-      expect(failure).toMatch(/^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/);
+      expect(failure).toMatch(/^Vault may stay sealed or without a leader: its log ends at entry \d+, but its/);
       // With the others' help, or without it.
       expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
       expect(text).toContain(' && mkdir DIR/damaged && mv DIR/raft DIR/damaged/ && mkdir DIR/raft && chown ');

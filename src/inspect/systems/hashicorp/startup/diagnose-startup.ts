@@ -122,7 +122,7 @@ function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state:
 function describeShortLog({ last }: CheckedLog, { index = 0n }: StartupState, program?: Program): readonly string[] {
   if (program === 'Vault' || last === undefined || last.index >= index) return [];
   return [
-    `The log ends with entry ${last.index}, but the snapshot ends with entry ${index}. If the log is an old copy, writes after entry ${index} may be missing, unless other servers have them.`,
+    `The log ends at entry ${last.index}, but the snapshot ends at entry ${index}. If the log is an old copy, writes after entry ${index} may be missing, unless other servers have them.`,
   ];
 }
 
@@ -180,8 +180,8 @@ function findStateFailure(
   // raft-wal keeps deleted entries in its first file.
   const firstIndex = BigInt(findFact(facts, 'deletedBefore') ?? first?.index ?? 0n);
   if (firstIndex <= (stateIndex ?? 0n) + 1n || (reports.size === 0 && isOutsideDataDirectory)) return undefined;
-  const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state ends with entry ${stateIndex}`;
-  return `would not start: ${stateText}, but its log begins with entry ${firstIndex}`;
+  const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state is at entry ${stateIndex}`;
+  return `would not start: ${stateText}, but its log starts at entry ${firstIndex}`;
 }
 
 /**
@@ -199,7 +199,7 @@ async function findLogBehindState(
   // Reread the log, because a running server may have written to both the log and the state in the meantime.
   const lastIndex = await readLastIndex();
   if (!isBehindState(lastIndex)) return undefined;
-  return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}`;
+  return `may stay sealed or without a leader: its log ends at entry ${lastIndex}, but its database is at entry ${stateIndex}`;
 }
 
 /** Reports a missing or empty `vault.db`. Without that file, Vault starts as a new server and creates an empty one. */
@@ -228,7 +228,7 @@ function describeMissingFiles(
     ];
   if (first === undefined || first.index === 1n) return [];
   const name = program ?? 'its server';
-  return [`The log begins with entry ${first.index}. To start, ${name} also needs raft/snapshots, which is not here.`];
+  return [`The log starts at entry ${first.index}. To start, ${name} also needs raft/snapshots, which is not here.`];
 }
 
 function findProgramInLog({ facts }: CheckedLog): Program | undefined {

@@ -64,7 +64,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   if (state.path !== undefined && state.servers?.split(', ').length === 1) {
     if (!(await files.list('raft')).includes('wal'))
       return [
-        `It is the only server, so start and unseal it. Vault creates a new log, and serves the data in vault.db, which ends with entry ${state.index}.`,
+        `It is the only server, so start and unseal it. Vault creates a new log, and serves the data in vault.db, which is at entry ${state.index}.`,
       ];
     return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, state });
   }
