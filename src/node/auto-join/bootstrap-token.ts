@@ -11,7 +11,7 @@ import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
 import { STARTUP_FILE } from '../startup-settings.ts';
 import { TOKEN_BYTES } from './decide.ts';
 
-/** The file is empty once the token is spent. */
+/** An empty file means that the token has been used. */
 const TOKEN_FILE = 'bootstrap-token';
 
 /** What a volume may have before a node has run on it. Hidden files belong to storage drivers. */
@@ -30,7 +30,7 @@ export async function requireBlankVolume(directory: string): Promise<void> {
   });
 }
 
-/** Returns the token of an empty volume, and creates it durably. Undefined if it is spent, or a node has run here. */
+/** Returns the token of an empty volume, and creates it durably. Undefined if it is erased, or a node has run here. */
 export async function loadToken(disk: Disk): Promise<string | undefined> {
   if ((await readSmallFile(disk, STARTUP_FILE, SMALL_BODY_BYTES_MAX)) !== undefined) return undefined;
   const bytes = await readSmallFile(disk, TOKEN_FILE, SMALL_BODY_BYTES_MAX);
@@ -41,7 +41,7 @@ export async function loadToken(disk: Disk): Promise<string | undefined> {
 }
 
 /** Writes nothing unless there is a token, so that a member can start on a full disk. */
-export async function spendToken(disk: Disk): Promise<void> {
+export async function eraseToken(disk: Disk): Promise<void> {
   const bytes = await readSmallFile(disk, TOKEN_FILE, SMALL_BODY_BYTES_MAX);
   if (bytes !== undefined && bytes.length > 0) await replaceFile(disk, TOKEN_FILE, EMPTY_BYTES);
 }

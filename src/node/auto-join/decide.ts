@@ -36,7 +36,7 @@ function digestPeers(peers: readonly PeerAddress[]): string {
 }
 
 /**
- * Decides for a node whose token is unspent, from the answers of all initial members and all addresses behind `--join`.
+ * Decides for a node whose token is unused, from the answers of all initial members and all addresses behind `--join`.
  * `cluster-exists` means that a cluster was bootstrapped without this volume.
  */
 export function decideBootstrap(

@@ -11,7 +11,7 @@ import { loadNodeTls } from '../node-tls.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { prepareRejoin } from '../recovery/rejoin.ts';
 import { RECOVERY_INTERVAL_MS_MIN, type RunNodeOptions, runNode } from '../run-node.ts';
-import { loadToken, requireBlankVolume, spendToken } from './bootstrap-token.ts';
+import { eraseToken, loadToken, requireBlankVolume } from './bootstrap-token.ts';
 import { decideBootstrap, decideJoin, formatOffer, type Volume } from './decide.ts';
 import { fetchAnswers, findLeader, type Seeds } from './survey.ts';
 import { serveWhileWaiting, type WaitingNode } from './waiting-node.ts';
@@ -66,9 +66,9 @@ export async function runAutoJoin(
 async function prepareFirstStart(context: Context, node: WaitingNode): Promise<Start | undefined> {
   if (!(await hasData(node.disk))) await waitToBootstrap(context, node);
   if (context.signal.aborted) return undefined;
-  // Spend the token after `node.json` is written, but before the first vote. A restart repeats this after a crash.
+  // Erase the token after `node.json` is written, but before the first vote. A restart repeats this after a crash.
   node.setOffer(undefined);
-  await spendToken(node.disk);
+  await eraseToken(node.disk);
   if (await hasData(node.disk)) return { join: context.options.join, isJoining: false };
   return await waitToJoin(context, node, 'empty');
 }

@@ -1,18 +1,18 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { loadToken, spendToken } from '../../../src/node/auto-join/bootstrap-token.ts';
+import { eraseToken, loadToken } from '../../../src/node/auto-join/bootstrap-token.ts';
 import { openDataDisk } from '../../../src/node/data-directory.ts';
 import { moveDataAside } from '../../../src/node/recovery/move-data-aside.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-it('a volume keeps its own token across restarts, and gets no other once it is spent', async () => {
+it('a volume keeps its own token across restarts, and gets no other once it is erased', async () => {
   const disk = await openDataDisk(temporaryDirectory());
   const token = await loadToken(disk);
   expect(token).toMatch(/^[0-9a-f]{12}$/);
   expect(await loadToken(disk)).toBe(token);
   expect(await loadToken(await openDataDisk(temporaryDirectory()))).not.toBe(token);
-  await spendToken(disk);
+  await eraseToken(disk);
   expect(await loadToken(disk)).toBeUndefined();
 });
 

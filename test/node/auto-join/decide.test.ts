@@ -26,7 +26,7 @@ const withData = (id: string, clusterId: string): Answer => ({ type: 'data', url
 const silent = (id: string): Answer => ({ type: 'unknown', url: urlOf(id), problem: 'does not answer' });
 const waiting = (text: string) => ({ type: 'wait', reason: expect.stringContaining(text) });
 
-describe('a node with an unspent token', () => {
+describe('a node with an unused token', () => {
   const allEmpty = [empty('1'), empty('2'), empty('3')];
   const first = decideBootstrap(node('1'), allEmpty);
   const clusterId = first.type === 'bootstrap' ? first.clusterId : '';
