@@ -15,10 +15,8 @@ export class BackupCommand extends BaseCommand {
   static override summary = 'Back up a cluster continuously, for point-in-time recovery.';
 
   static override description =
-    prose`Saves a snapshot, then saves each committed entry within a second, until you press Ctrl-C. The backup survives
-cluster outages, and resumes where it left off if you restart it. Finished files never change, so you can copy the
-directory at any time. To restore it, use raft snapshot restore. Exit code 0 means that the latest state can be
-restored; with your own state machine, this is checked only if you pass --machine FILE.`;
+    prose`Saves a snapshot, then each committed entry, until you press Ctrl-C. To restore, use raft snapshot restore. Read
+docs/guides/backup.md before you copy the directory or rely on the exit code.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',

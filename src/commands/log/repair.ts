@@ -32,13 +32,9 @@ export class LogRepair extends BaseCommand {
   static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
 
   static override description =
-    prose`Without --apply, only shows the plan and every entry that would be lost. With --from, copies damaged or
-missing entries from another node's log. Without --from, or if that log lacks them, truncates the damaged log. If the
-log is in a data directory, the node then does not campaign until it has caught up, and meanwhile votes as if it still
-had the lost entries.
-
-Entries known to be committed are never removed, and a copy of each changed file is kept. The exit code is 65 if no safe
-repair exists, and 73 if you pass --apply while a node is using the log.`;
+    prose`Without --apply, only shows the plan and every entry that would be lost. A repair either copies entries from
+another node's log or truncates the damaged one; docs/guides/logs.md explains both. The exit code is 65 if no safe repair
+exists, and 73 if you pass --apply while a node is using the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

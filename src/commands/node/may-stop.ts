@@ -37,7 +37,10 @@ Reservations require the key-value store.`;
       dependsOn: ['reserve'],
     }),
     wait: longDurationFlag({ description: 'Wait up to this long for the node to be safe to stop.' }),
-    release: Flags.boolean({ description: "Release this node's reservation.", exclusive: ['reserve', 'wait'] }),
+    release: Flags.boolean({
+      description: "Release this node's reservations, including shared ones.",
+      exclusive: ['reserve', 'wait'],
+    }),
     ...serverFlags,
   };
 
