@@ -43,10 +43,10 @@ function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: bo
     : `continue with ${log}`;
   const heading =
     newerServers.length === 0
-      ? [`If most members are lost, ${action}:`]
+      ? [`If quorum is permanently lost, ${action}:`]
       : [
           `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
-          `As a last resort, if most members are lost and you accept losing these entries, ${action}:`,
+          `As a last resort, if quorum is permanently lost and you accept losing these entries, ${action}:`,
         ];
   const commandLines = command === '' ? [] : command.split('\n').map((line) => `  ${line}`);
   return [...firstSteps, ...heading, ...commandLines, ...notes];

@@ -34,7 +34,7 @@ const MISSING_DATABASE_WARNING =
 const UNLISTED_MEMBER_WARNING =
   'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
-const RESCUE_INTRO = 'If most members are lost, stop them all and';
+const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 
 const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
@@ -195,7 +195,7 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   if (rebuild === undefined || !log.ok || !files?.canRebuild || files.wal.selfRemovalIndex > 0) return [];
   const { database, starts } = files;
   if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
-  const quorumStep = `If most members are lost, it has no quorum after the rebuild. Stop it again, and run \`raft log diff --alone ${context.dataDirectory}\`.`;
+  const quorumStep = `If quorum is permanently lost, the rebuild does not restore it. Stop etcd again, and run \`raft log diff --alone ${context.dataDirectory}\`.`;
   const needsQuorum = context.members.length !== 1 && (log.last?.index ?? 0n) > log.committedThrough;
   const loss = needsQuorum
     ? `Entries after ${log.committedThrough} are applied only once it has a quorum`
@@ -210,9 +210,9 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {
   if (context.members.length === 1) return suggestRestore('It is the only member, so', context);
   return [
-    'If most of the other members are running, they have all the data. Replace this one:',
+    'If the other members have a quorum, they have all the data. Replace this one:',
     ...indent(buildProcedures(context).rejoin),
-    'If most of them are lost, another survivor may have newer data. Compare them with `raft log diff`, unless you already have.',
+    'If quorum is permanently lost, another survivor may have newer data. Compare them with `raft log diff`, unless you already have.',
     ...suggestRestore('If this is the only survivor, or none has newer data, stop all members and', context),
   ];
 }

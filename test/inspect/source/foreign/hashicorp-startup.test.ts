@@ -211,7 +211,7 @@ describe('Consul', () => {
   it('has the servers of its snapshot if its log has no configuration', async () => {
     const { summary, verdict } = await verifyChanged('consul');
     expect(summary?.facts.find(({ name }) => name === 'servers')?.value).toContain('at 127.0.0.1:26531');
-    expect(verdict).toBe('Consul would start and serve once most servers in its cluster are running.');
+    expect(verdict).toBe('Consul would start and serve once a majority of its cluster is running.');
   });
 
   it('gets a peers.json only on the server that it names, after a copy of the log', async () => {

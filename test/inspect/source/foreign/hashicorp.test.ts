@@ -279,7 +279,7 @@ describe('whether a server would start', () => {
         createServerFiles(join(FIXTURES, 'vault/v1/raft')),
         { raftDirectory: '.', damageConsequence: '', readLastIndex: async () => 1n },
       );
-      expect(advice[0]).toMatch(/^If most of the other servers are running/);
+      expect(advice[0]).toMatch(/^If the other servers have a quorum/);
     });
 
     it('is not doubted for raft.db', async () => {

@@ -58,12 +58,12 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
       : suggestLocalStateRecovery(program, server, condition);
   if (isOnlyServer) return suggestOwnRecovery('It is the only server, so');
   const clusterSteps = [
-    'If most of the other servers are running, they have all the data. Replace this server. On one of the others:',
+    'If the other servers have a quorum, they have all the data. Replace this server. On one of the others:',
     `  ${removePeer(id === undefined ? UNKNOWN_ID : quoteShellArg(id))}`,
     "Continue only if that worked, or if this cluster's leader has already removed this server. A cluster's only server would restart empty.",
     `Then on this server, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
-    `If most of them are lost, but one is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
+    `If quorum is permanently lost, but one of them is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
     ...indent([...suggestSurvivorRecovery(program, server), `# Start ${program}. Then replace the others as above.`]),
   ];
   return [

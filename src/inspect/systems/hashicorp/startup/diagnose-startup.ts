@@ -150,7 +150,7 @@ function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): s
 }
 
 function describeStartCondition(program: Program, id: string | undefined, servers: readonly Peer[] = []): string {
-  const quorum = servers.length === 1 ? [] : ['most servers in its cluster are running'];
+  const quorum = servers.length === 1 ? [] : ['a majority of its cluster is running'];
   if (program !== 'Vault') return [' and serve', ...quorum].join(' once ');
   // Under an ID that is not a member, Vault unseals, but stays on standby.
   const memberIds = servers.map((peer) => peer.id).join(' or ') || 'its ID in the cluster';
