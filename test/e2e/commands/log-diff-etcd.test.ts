@@ -55,7 +55,7 @@ it('rebuilds a damaged database, and says what a lone survivor needs afterwards'
   const { cwd, log } = createMembers('m');
   writeFileSync(join(cwd, 'm/member/snap/db'), Buffer.alloc(8192, 1));
   for (const { stdout } of await Promise.all([log('diff', '--alone', 'm'), log('verify', 'm')]))
-    expect(stdout).toMatch(/rebuild its database.*no quorum.*raft log diff --alone m`/s);
+    expect(stdout).toMatch(/rebuild its database.*does not restore it.*raft log diff --alone m`/s);
 });
 
 it('shows how to recover from a member without a log, and warns against starting it', async () => {
