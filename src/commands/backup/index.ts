@@ -15,8 +15,9 @@ export class BackupCommand extends BaseCommand {
   static override summary = 'Back up a cluster continuously, for point-in-time recovery.';
 
   static override description =
-    prose`Saves a snapshot, then each committed entry, until you press Ctrl-C. To restore, use raft snapshot restore. Read
-docs/guides/backup.md before you copy the directory or rely on the exit code.`;
+    prose`Saves a snapshot, then each committed entry, until you press Ctrl-C. To restore, use raft snapshot restore.
+With your own state machine, pass --machine FILE, or raft cannot check that the entries can be restored.
+docs/guides/backup.md explains retention, exit codes, and how to copy a backup while it runs.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',

@@ -33,8 +33,9 @@ export class LogRepair extends BaseCommand {
 
   static override description =
     prose`Without --apply, only shows the plan and every entry that would be lost. A repair either copies entries from
-another node's log or truncates the damaged one; docs/guides/logs.md explains both. The exit code is 65 if no safe repair
-exists, and 73 if you pass --apply while a node is using the log.`;
+another node's log or truncates the damaged one. It never removes entries known to be committed, and keeps a copy of
+each file that it changes. The exit code is 65 if no safe repair exists, and 73 if you pass --apply while a node is
+using the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

@@ -39,8 +39,8 @@ export class SnapshotRestore extends BaseCommand {
 
   static override description =
     prose`With --peers and --output, creates a data directory for each member of a new cluster. Copy each one to its
-host, and start the nodes. For a local cluster, use raft cluster up --restore. docs/guides/backup.md explains what a
-restore means for clients.
+host, and start the nodes. Then restart the clients, whose sessions and locks are not restored. For a local cluster,
+use raft cluster up --restore.
 
 With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
 that were created later, but skips keys with a lease. The exit code is 3 if an affected key changes during the restore.
