@@ -1,39 +1,47 @@
 import { dirname, resolve } from 'node:path';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import { locateLog } from '../../inspect/source/locate.ts';
+import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { requirePresent } from '../../lib/assert.ts';
-import { maxBigInt } from '../../lib/math.ts';
+import { compareBigInts } from '../../lib/math.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 
 /** Returns the node of a local cluster with the most entries known to be committed. An intact log wins a tie. */
 export async function findMostCommittedNode(dir: string | undefined): Promise<ClusterNode> {
   const { nodes } = await requireCluster(dir, 'Or name a log: raft log blame KEY LOG');
-  return requirePresent(await pickMostCommitted(nodes), 'a node of the cluster');
+  const ranked = await rankByCommitIndex(nodes);
+  const best = requirePresent(ranked[0], 'a node of the cluster');
+  const tied = ranked.filter(({ commitIndex }) => commitIndex === best.commitIndex);
+  if (tied.length > 1) for (const { node } of tied) if (await isIntact(node).catch(() => false)) return node;
+  return best.node;
 }
 
-/** Like `findMostCommittedNode`, but among the peers of the node in `dataDir`. Undefined without local peers. */
-export async function findMostCommittedPeer(dataDir: string): Promise<ClusterNode | undefined> {
+/** Returns the logs of the local peers of the node in `dataDir`, those with the most committed entries first. */
+export async function listPeerLogs(dataDir: string): Promise<readonly NamedLog[]> {
   const selfDataDir = resolve(dataDir);
   const cluster = await readCluster(dirname(selfDataDir)).catch(() => undefined);
-  if (cluster?.nodes.some((node) => node.dataDir === selfDataDir) !== true) return undefined;
-  return await pickMostCommitted(cluster.nodes.filter((node) => node.dataDir !== selfDataDir));
+  if (cluster?.nodes.some((node) => node.dataDir === selfDataDir) !== true) return [];
+  const logs: NamedLog[] = [];
+  for (const { node } of await rankByCommitIndex(cluster.nodes.filter((node) => node.dataDir !== selfDataDir))) {
+    const location = await locateLog(node.dataDir).catch(() => undefined);
+    if (location !== undefined) logs.push({ name: node.dataDir, location, writerStatus: 'unknown' });
+  }
+  return logs;
 }
 
-async function pickMostCommitted(nodes: readonly ClusterNode[]): Promise<ClusterNode | undefined> {
-  const commitIndexes = await Promise.all(
-    // A missing or unreadable log counts as 0.
-    nodes.map(({ dataDir }) =>
-      locateLog(dataDir)
+async function rankByCommitIndex(nodes: readonly ClusterNode[]) {
+  const ranked = await Promise.all(
+    nodes.map(async (node) => ({
+      node,
+      // A missing or unreadable log counts as 0.
+      commitIndex: await locateLog(node.dataDir)
         .then(readCommitHint)
         .catch(() => 0n),
-    ),
+    })),
   );
-  const highestCommitIndex = commitIndexes.reduce(maxBigInt, 0n);
-  const candidates = nodes.filter((_, i) => commitIndexes[i] === highestCommitIndex);
-  if (candidates.length > 1) for (const node of candidates) if (await isIntact(node).catch(() => false)) return node;
-  return candidates[0];
+  return ranked.toSorted((a, b) => compareBigInts(b.commitIndex, a.commitIndex));
 }
 
 async function isIntact({ dataDir }: ClusterNode): Promise<boolean> {

@@ -12,11 +12,11 @@ import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
-import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
+import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
-import { planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
+import { findDonor, planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
 import { locateRepairedLog, type PlanReport, readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
@@ -123,7 +123,7 @@ using the log.`;
   async #printPlan(plan: RepairPlan): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
-    const report = await fillInSuggestedDonor(toPlanReport(plan), directory);
+    const report = await fillInSuggestedDonor(plan, directory);
     this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
@@ -173,12 +173,15 @@ function requireNamedLog(name: string | undefined, { apply }: RepairFlags): stri
 }
 
 /** Replaces `--from NODE` in the suggestions with an actual node, if the log belongs to a local cluster. */
-async function fillInSuggestedDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
-  const node = directory === undefined ? undefined : await findMostCommittedPeer(directory);
-  if (node === undefined) return report;
-  const fromFlag = `--from ${quoteShellArg(node.dataDir)}`;
-  const suggestions = report.suggestions.map((line) => line.replace(/--from NODE\b/, () => fromFlag));
-  return { ...report, suggestions };
+async function fillInSuggestedDonor(plan: RepairPlan, directory: string | undefined): Promise<PlanReport> {
+  const report = toPlanReport(plan);
+  const placeholder = /--from NODE\b/;
+  if (directory === undefined || !report.suggestions.some((line) => placeholder.test(line))) return report;
+  const peers = await listPeerLogs(directory);
+  const donor = (await findDonor(plan.survey, peers)) ?? peers[0];
+  if (donor === undefined) return report;
+  const fromFlag = `--from ${quoteShellArg(donor.name)}`;
+  return { ...report, suggestions: report.suggestions.map((line) => line.replace(placeholder, () => fromFlag)) };
 }
 
 async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan> {

@@ -6,8 +6,9 @@ import { maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
+import type { NamedLog } from '../source/log-cursor.ts';
 import { hasSnapshotBeforeLog } from '../source/read-log.ts';
-import type { Donor } from './donor.ts';
+import { Donor } from './donor.ts';
 import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from './survey.ts';
 
 /** Returns the command to run if the log in a data directory cannot be repaired. */
@@ -76,6 +77,27 @@ export async function planRepair(survey: LogSurvey, donor: Donor | undefined): P
   if (repeatedIndex !== undefined)
     return refuse(`It jumps back to index ${repeatedIndex}, so it is unclear which entries are valid after that.`);
   return await new RepairPlanner(survey, donor).plan();
+}
+
+/**
+ * Returns the first of `logs` from which every hole can be filled, or else the first that allows any safe repair. A
+ * donor may be damaged too: that matters only if it lacks the same entries.
+ */
+export async function findDonor(survey: LogSurvey, logs: readonly NamedLog[]): Promise<NamedLog | undefined> {
+  let lossyDonor: NamedLog | undefined;
+  for (const log of logs) {
+    // An unreadable log must not hide the others. A running node may also delete a segment at any time.
+    const plan = await planRepairFrom(survey, log).catch(() => undefined);
+    if (plan === undefined || plan.verdict === 'refused') continue;
+    if (plan.actions.every(({ type }) => type !== 'cut')) return log;
+    lossyDonor ??= log;
+  }
+  return lossyDonor;
+}
+
+async function planRepairFrom(survey: LogSurvey, log: NamedLog): Promise<RepairPlan> {
+  await using donor = await Donor.open(log);
+  return await planRepair(survey, donor);
 }
 
 class RepairPlanner {

@@ -7,6 +7,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
+import { findDonor } from '../repair/plan.ts';
+import { surveyLog } from '../repair/survey.ts';
 import { createLogSource } from '../source/create-source.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';
@@ -45,8 +47,13 @@ export interface RecoveryChoice {
     | undefined;
   /** What to know before following any of the advice. */
   readonly warnings?: readonly string[];
-  /** Each of raft's own logs that is damaged, with the log most likely to have its missing entries. */
-  readonly repairs?: readonly { readonly log: string; readonly donor: string }[];
+  readonly repairs?: readonly DonorPair[];
+}
+
+/** One of raft's own logs that is damaged, and the log to repair it from. */
+interface DonorPair {
+  readonly log: string;
+  readonly donor: string;
 }
 
 export interface ExaminedLog extends ServerLog {
@@ -122,7 +129,7 @@ export async function chooseRecoverySource(
     damagedServers: [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)],
     rescue: suggestRescue(ahead, servers),
     warnings: [...orphans.map(warnAgainstStart), ...compareMemberLists(servers)],
-    repairs: format === undefined ? pairWithDonors(candidates) : [],
+    repairs: format === undefined ? await pairWithDonors(candidates) : [],
   };
   if (restorable !== undefined && keptIndex > intactIndex) {
     const loss = describeLoss(keptIndex, candidates);
@@ -179,17 +186,18 @@ function suggestRescue(ahead: readonly ServerData[], all: readonly ServerData[])
   return server && steps && { log: server.name, steps, isKnownNewest: !isProgressUnknown(server) };
 }
 
-/** A donor may be damaged too, in another place, so an intact log only wins a tie. */
-function pairWithDonors(candidates: readonly Candidate[]) {
-  const donors = candidates.toSorted(
-    (a, b) => compareBigInts(b.data.commitIndex, a.data.commitIndex) || Number(a.isLogDamaged) - Number(b.isLogDamaged),
-  );
-  return candidates
-    .filter(({ isLogDamaged }) => isLogDamaged)
-    .flatMap((damaged) => {
-      const donor = donors.find((each) => each !== damaged);
-      return donor === undefined ? [] : { log: damaged.log.name, donor: donor.log.name };
-    });
+/** If no log allows a repair, names the one with the most committed entries, so that the preview explains why. */
+async function pairWithDonors(candidates: readonly Candidate[]): Promise<readonly DonorPair[]> {
+  const logs = candidates
+    .toSorted((a, b) => compareBigInts(b.data.commitIndex, a.data.commitIndex))
+    .map(({ log }) => log);
+  const pairs: DonorPair[] = [];
+  for (const { log } of candidates.filter(({ isLogDamaged }) => isLogDamaged)) {
+    const others = logs.filter((other) => other !== log);
+    const donor = (await findDonor(await surveyLog(log.location), others)) ?? others[0];
+    if (donor !== undefined) pairs.push({ log: log.name, donor: donor.name });
+  }
+  return pairs;
 }
 
 function warnAgainstStart({ name }: ServerData): string {

@@ -2,8 +2,10 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { encodeCommitHint } from '../../../src/logfmt/records.ts';
 import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
 import { removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -134,6 +136,19 @@ it('diff suggests repairing each damaged log from an intact one', async () => {
     'raft log repair node1 --from node3',
     'raft log repair node2 --from node3',
   ]);
+});
+
+it.each(['repair', 'diff'])('%s suggests the log that has the damaged entry, not the newest one', async (command) => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  writeFileSync(damagedFile.replace('node2', 'node1'), readFileSync(damagedFile));
+  for (const [node, committed] of Object.entries({ node1: 3, node2: 3, node3: 2 }))
+    writeFileSync(join(cwd, 'raft-data', node, 'commit'), encodeCommitHint(logIndex(committed)));
+
+  const { stdout } = await raft(['log', command], { cwd });
+  const [, suggested = ''] = /raft (log repair \S+node2 --from \S+)/.exec(stdout) ?? [];
+
+  expect(await raft([...suggested.split(' '), '--apply'])).toMatchObject({ code: 0 });
+  expect(readFileSync(damagedFile)).toEqual(readFileSync(damagedFile.replace('node2', 'node3')));
 });
 
 it('repair changes no log that was not named', async () => {
