@@ -21,10 +21,10 @@ export function checkTlsMismatch({ settings, url, hasStartedBefore, command }: N
   if (tls !== undefined || insecure === true || url === undefined || !isHttpsUrl(url)) return undefined;
   const problem = `The address of this node is ${url}, but it has no certificate`;
   if (hasStartedBefore)
-    return `${problem}, and is serving without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
+    return `${problem}, and is serving without TLS. Restart it with --tls FILE, or with --insecure if it is the only node and a proxy terminates TLS for it.`;
   throw createUsageError(`${problem}.`, [
     ...suggestCertificateCommands([{ id, url }]),
     `${command} --tls ${getNodeCertificatePath(id)}`,
-    'Or add --insecure, if a proxy in front of the node terminates TLS.',
+    'Or add --insecure, if this is the only node and a proxy terminates TLS for it.',
   ]);
 }

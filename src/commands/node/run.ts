@@ -139,7 +139,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     }),
     insecure: Flags.boolean({
       description:
-        'Let other hosts connect without TLS, with full read and write access. Also needed behind a proxy that terminates TLS.',
+        'Let other hosts connect without TLS, with full read and write access. Also needed for a single-node cluster behind a proxy that terminates TLS.',
       exclusive: ['tls'],
     }),
     machine: createMachineFlag(
