@@ -33,9 +33,9 @@ export class Simulate extends BaseCommand {
 of a cluster, and its faults, such as power loss, packet loss, bit flips and membership changes. The same seed always
 produces the same run.
 
-After the faults, the cluster must make progress with a bare majority, all nodes must recover, and the client history
-must be linearizable. The exit code is 4 if a safety property is violated, and 5 if the cluster does not recover. The
-output then shows a reduced list of faults, and a command that reproduces the failure.`;
+After the faults, the cluster must recover, and the client history must be linearizable. The exit code is 4 if a safety
+property is violated, and 5 if the cluster does not recover. The output then shows a reduced list of faults, and a
+command that reproduces the failure.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

@@ -14,8 +14,8 @@ export class LogDump extends LogCommand {
   static override description =
     prose`Each entry has the fields offset, index, term, size, kind, command and text, plus checksum if the log format
 has checksums. "command" is base64. In raft's own logs, "text" is null if the entry has no text (a no-op, for example)
-or is not UTF-8; for other systems, it describes the command. Index and term are strings, so that JSON parsers do not
-round them. Entries with a timestamp also have "time", from the leader's clock.
+or is not UTF-8; for other systems, it describes the command. Index and term are strings.
+Entries with a timestamp also have "time", from the leader's clock.
 
 Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. If you
 pass a data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live
