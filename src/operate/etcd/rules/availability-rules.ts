@@ -24,7 +24,7 @@ import { type EtcdRule, type EtcdRuleContext, pickCommandTarget, suggestReplacem
 import { hasNoPeerTraffic } from '../traffic.ts';
 
 const COMPARE_DATA_SUGGESTION =
-  'raft status DIR DIR   # if no member comes back: compares copies of all data directories, and shows which to recover from';
+  'raft status DIR DIR   # if quorum is permanently lost: compares copies of the surviving data directories, and shows which to recover from';
 
 const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses too: --endpoints URL,URL';
 

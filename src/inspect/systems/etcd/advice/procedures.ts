@@ -72,7 +72,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
     rebuild: whileStopped([formatMoveStateAside(context), ...start]),
     continueAlone: [
       ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
-      '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory.',
+      '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.',
     ],
   };
 }

@@ -63,8 +63,11 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
     "Continue only if that worked, or if this cluster's leader has already removed this server. A cluster's only server would restart empty.",
     `Then on this server, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
-    `If quorum is permanently lost, but one of them is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped:`,
-    ...indent([...suggestSurvivorRecovery(program, server), `# Start ${program}. Then replace the others as above.`]),
+    `If quorum is permanently lost, but one of them is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped (change the paths if its data directory differs):`,
+    ...indent([
+      ...suggestSurvivorRecovery(program, server),
+      `# Start ${program}${program === 'Vault' ? ' and unseal it' : ''}. Then replace the others as above.`,
+    ]),
   ];
   return [
     ...(listsOnlyItself

@@ -88,14 +88,14 @@ async function checkPeersFile({ program, server, files, raftDirectory }: Member)
   if (text === undefined || isIgnored) return undefined;
   const peers = parsePeers(text);
   const advice = [
-    'To start with the servers that it had before, move the file away:',
+    'To cancel the recovery and keep the previous servers, move the file aside:',
     suggestMove(program, 'raft/peers.json', server),
   ];
   if (peers === undefined)
     return { failure: 'would not start, because raft/peers.json is not a valid list of servers', advice };
   if (server.id !== undefined && !peers.some(({ id }) => id === server.id))
     return { failure: `would run outside its cluster, because raft/peers.json lacks its ID ${server.id}`, advice };
-  const warning = `raft/peers.json is pending. The next start empties the log and sets the servers to ${formatServerList(peers)}.`;
+  const warning = `raft/peers.json is pending. The next start empties the log and sets the servers to ${formatServerList(peers)}. During a recovery, this is expected.`;
   return { advice: [warning, ...advice], peers };
 }
 

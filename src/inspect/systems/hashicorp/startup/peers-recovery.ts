@@ -38,16 +38,17 @@ export function suggestPeersRecovery(survivor: Survivor | undefined, others: rea
   const { id, peers = [], dataDirectory, existingFileNames = [] } = survivor ?? {};
   // A server that was removed, or recovered with a wrong ID, may still be in the configuration of another server.
   const peer = [...peers, ...others.flatMap((each) => each.peers)].find((each) => each.id === id);
-  const lastStep = 'Start only this server. Then let the others join it without their old data.';
+  const program = existingFileNames.includes(VAULT_DATABASE_FILE) ? 'Vault' : undefined;
+  // Vault reads `peers.json` only when it is unsealed.
+  const lastStep = `Start only this server${program === 'Vault' ? ', and unseal it' : ''}. Then move the old data of the others aside, and let them join it.`;
   if (peer === undefined || dataDirectory === undefined) {
     const notes = [
       'These files do not show both its ID and its address. The ID is in the file node-id, or node_id in its configuration.',
-      'Stop all servers, and copy its data directory. Write its own ID and address, and no other, into its raft/peers.json:',
+      'Stop all servers, and copy its data directory. Into its raft/peers.json, write only the line with its own ID and address:',
       ...(peers.length === 0 ? [{ id: '…', address: '…' }] : peers).map((each) => `  ${JSON.stringify([each])}`),
     ];
     return { command: '', notes: [...notes, lastStep] };
   }
-  const program = existingFileNames.includes(VAULT_DATABASE_FILE) ? 'Vault' : undefined;
   const lines = [
     '# Stop all servers. The next command fails if this server is running. It keeps a copy of the data.',
     suggestPeersFile(program, { dataDirectory, existingFileNames, isWal }, peer, '\n  '),
