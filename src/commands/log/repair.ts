@@ -1,4 +1,4 @@
-// A donor is the intact log of another node (`--from`), from which a repair copies damaged or missing entries.
+// A donor is the log of another node (`--from`), from which a repair copies damaged or missing entries.
 
 import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -16,8 +16,9 @@ import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
-import { findDonor, planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
-import { locateRepairedLog, type PlanReport, readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
+import { findDonor } from '../../inspect/repair/find-donor.ts';
+import { planRepair, type RepairPlan, suggestRepairFromDonor } from '../../inspect/repair/plan.ts';
+import { locateRepairedLog, readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
@@ -32,10 +33,10 @@ export class LogRepair extends BaseCommand {
   static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
 
   static override description =
-    prose`Without --apply, only shows the plan and every entry that would be lost. A repair either copies entries from
-another node's log or truncates the damaged one. It never removes entries known to be committed, and keeps a copy of
-each file that it changes. The exit code is 65 if no safe repair exists, and 73 if you pass --apply while a node is
-using the log.`;
+    prose`Without --apply, only shows the plan and every entry that would be lost. A repair drops stray bytes, copies
+entries from another node's log, or truncates the damaged one. It never removes entries known to be committed, and keeps
+a copy of each file that it changes. The exit code is 65 if no safe repair exists, and 73 if you pass --apply while a
+node is using the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -72,10 +73,12 @@ using the log.`;
   }
 
   async #repairLog(name: string, flags: RepairFlags): Promise<RepairPlan['verdict']> {
-    if (name === STDIO_PATH || (await getReadablePath(name)) !== name)
+    if (await isStreamOrArchive(name))
       throw createUsageError('A log from standard input or an archive cannot be repaired.', [
         'Save it to a file first: raft log repair FILE',
       ]);
+    if (flags.from !== undefined && (await isStreamOrArchive(flags.from)))
+      throw createUsageError('--from cannot read standard input or an archive.', ['Save the log to a file first.']);
     const damagedLog = await findNativeLog(name, flags.dir, this.note);
     throwIfSegmentOfLog(damagedLog.location);
     if (flags.apply) throwIfInUse(damagedLog);
@@ -123,7 +126,7 @@ using the log.`;
   async #printPlan(plan: RepairPlan): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
-    const report = await fillInSuggestedDonor(plan, directory);
+    const report = { ...toPlanReport(plan), suggestions: await suggestLocalDonor(plan) };
     this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
@@ -172,16 +175,14 @@ function requireNamedLog(name: string | undefined, { apply }: RepairFlags): stri
   ]);
 }
 
-/** Replaces `--from NODE` in the suggestions with an actual node, if the log belongs to a local cluster. */
-async function fillInSuggestedDonor(plan: RepairPlan, directory: string | undefined): Promise<PlanReport> {
-  const report = toPlanReport(plan);
-  const placeholder = /--from NODE\b/;
-  if (directory === undefined || !report.suggestions.some((line) => placeholder.test(line))) return report;
-  const peers = await listPeerLogs(directory);
-  const donor = (await findDonor(plan.survey, peers)) ?? peers[0];
-  if (donor === undefined) return report;
-  const fromFlag = `--from ${quoteShellArg(donor.name)}`;
-  return { ...report, suggestions: report.suggestions.map((line) => line.replace(placeholder, () => fromFlag)) };
+/** In a local cluster, replaces the general advice to use `--from` with the best donor, or drops it if there is none. */
+async function suggestLocalDonor({ survey, verdict, suggestions }: RepairPlan): Promise<readonly string[]> {
+  const directory = getDataDirectory(survey.location);
+  const peers = verdict === 'refused' && directory !== undefined ? await listPeerLogs(directory) : [];
+  if (peers.length === 0) return suggestions;
+  const donor = await withThroughputBar('Comparing', ({ update }) => findDonor(survey, peers, update));
+  const others = suggestions.filter((line) => line !== suggestRepairFromDonor(survey));
+  return donor === undefined ? others : [suggestRepairFromDonor(survey, donor.name), ...others];
 }
 
 async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan> {
@@ -198,6 +199,10 @@ async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | un
 async function openDonor({ location, writerStatus }: ResolvedLog, onProgress: OnProgress): Promise<Donor> {
   const progress = await createLogProgress(location, onProgress);
   return await Donor.open({ name: location.path, location, writerStatus, progress });
+}
+
+async function isStreamOrArchive(name: string): Promise<boolean> {
+  return name === STDIO_PATH || (await getReadablePath(name)) !== name;
 }
 
 /** Throws if the user named one segment file inside a data directory, instead of the directory. */

@@ -6,9 +6,8 @@ import { maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
-import type { NamedLog } from '../source/log-cursor.ts';
 import { hasSnapshotBeforeLog } from '../source/read-log.ts';
-import { Donor } from './donor.ts';
+import type { Donor } from './donor.ts';
 import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from './survey.ts';
 
 /** Returns the command to run if the log in a data directory cannot be repaired. */
@@ -53,6 +52,8 @@ export interface RepairPlan {
   readonly actions: readonly RepairAction[];
   /** The contents of the repaired log, in order. */
   readonly pieces: readonly LogPiece[];
+  /** The last index in `pieces`, or 0. */
+  readonly lastIndex: bigint;
   /** The highest index that may be lost, if any. The node must not campaign until it has that entry again. */
   readonly abstainThrough: bigint | undefined;
 }
@@ -77,27 +78,6 @@ export async function planRepair(survey: LogSurvey, donor: Donor | undefined): P
   if (repeatedIndex !== undefined)
     return refuse(`It jumps back to index ${repeatedIndex}, so it is unclear which entries are valid after that.`);
   return await new RepairPlanner(survey, donor).plan();
-}
-
-/**
- * Returns the first of `logs` from which every hole can be filled, or else the first that allows any safe repair. A
- * donor may be damaged too: that matters only if it lacks the same entries.
- */
-export async function findDonor(survey: LogSurvey, logs: readonly NamedLog[]): Promise<NamedLog | undefined> {
-  let lossyDonor: NamedLog | undefined;
-  for (const log of logs) {
-    // An unreadable log must not hide the others. A running node may also delete a segment at any time.
-    const plan = await planRepairFrom(survey, log).catch(() => undefined);
-    if (plan === undefined || plan.verdict === 'refused') continue;
-    if (plan.actions.every(({ type }) => type !== 'cut')) return log;
-    lossyDonor ??= log;
-  }
-  return lossyDonor;
-}
-
-async function planRepairFrom(survey: LogSurvey, log: NamedLog): Promise<RepairPlan> {
-  await using donor = await Donor.open(log);
-  return await planRepair(survey, donor);
 }
 
 class RepairPlanner {
@@ -140,6 +120,7 @@ class RepairPlanner {
       verdict: 'repairable',
       actions: this.#actions,
       pieces: this.#pieces,
+      lastIndex: this.#repairedLastIndex,
       abstainThrough: this.#abstainThrough,
     };
   }
@@ -258,6 +239,7 @@ function createEmptyPlan(survey: LogSurvey): RepairPlan {
     suggestions: [],
     actions: [],
     pieces: [],
+    lastIndex: 0n,
     abstainThrough: undefined,
   };
 }
@@ -268,6 +250,6 @@ function createRefusedPlan(survey: LogSurvey, refusal: string, suggestions: read
   return { ...createEmptyPlan(survey), refusal, suggestions: [...suggestions, ...rejoinSuggestions] };
 }
 
-function suggestRepairFromDonor({ location }: LogSurvey): string {
-  return `raft log repair ${quoteShellArg(location.path)} --from NODE   # shows whether another node has what is missing`;
+export function suggestRepairFromDonor({ location }: LogSurvey, donorPath = 'NODE'): string {
+  return `raft log repair ${quoteShellArg(location.path)} --from ${quoteShellArg(donorPath)}   # shows whether another node has what is missing`;
 }

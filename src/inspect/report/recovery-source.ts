@@ -7,8 +7,6 @@ import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import { findDonor } from '../repair/plan.ts';
-import { surveyLog } from '../repair/survey.ts';
 import { createLogSource } from '../source/create-source.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';
@@ -47,13 +45,8 @@ export interface RecoveryChoice {
     | undefined;
   /** What to know before following any of the advice. */
   readonly warnings?: readonly string[];
-  readonly repairs?: readonly DonorPair[];
-}
-
-/** One of raft's own logs that is damaged, and the log to repair it from. */
-interface DonorPair {
-  readonly log: string;
-  readonly donor: string;
+  /** Each of raft's own logs that is damaged, with the log most likely to have its missing entries. */
+  readonly repairs?: readonly { readonly log: string; readonly donor: string }[];
 }
 
 export interface ExaminedLog extends ServerLog {
@@ -129,7 +122,7 @@ export async function chooseRecoverySource(
     damagedServers: [...directoriesWithoutLog, ...damaged.map(({ log }) => log.name)],
     rescue: suggestRescue(ahead, servers),
     warnings: [...orphans.map(warnAgainstStart), ...compareMemberLists(servers)],
-    repairs: format === undefined ? await pairWithDonors(candidates) : [],
+    repairs: format === undefined ? pairWithDonors(candidates) : [],
   };
   if (restorable !== undefined && keptIndex > intactIndex) {
     const loss = describeLoss(keptIndex, candidates);
@@ -186,18 +179,17 @@ function suggestRescue(ahead: readonly ServerData[], all: readonly ServerData[])
   return server && steps && { log: server.name, steps, isKnownNewest: !isProgressUnknown(server) };
 }
 
-/** If no log allows a repair, names the one with the most committed entries, so that the preview explains why. */
-async function pairWithDonors(candidates: readonly Candidate[]): Promise<readonly DonorPair[]> {
-  const logs = candidates
-    .toSorted((a, b) => compareBigInts(b.data.commitIndex, a.data.commitIndex))
-    .map(({ log }) => log);
-  const pairs: DonorPair[] = [];
-  for (const { log } of candidates.filter(({ isLogDamaged }) => isLogDamaged)) {
-    const others = logs.filter((other) => other !== log);
-    const donor = (await findDonor(await surveyLog(log.location), others)) ?? others[0];
-    if (donor !== undefined) pairs.push({ log: log.name, donor: donor.name });
-  }
-  return pairs;
+/** A donor may be damaged too, in another place, so an intact log only wins a tie. */
+function pairWithDonors(candidates: readonly Candidate[]) {
+  const donors = candidates.toSorted(
+    (a, b) => compareBigInts(b.data.commitIndex, a.data.commitIndex) || Number(a.isLogDamaged) - Number(b.isLogDamaged),
+  );
+  return candidates
+    .filter(({ isLogDamaged }) => isLogDamaged)
+    .flatMap((damaged) => {
+      const donor = donors.find((each) => each !== damaged);
+      return donor === undefined ? [] : { log: damaged.log.name, donor: donor.log.name };
+    });
 }
 
 function warnAgainstStart({ name }: ServerData): string {

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../../src/logfmt/records.ts';
@@ -138,17 +139,60 @@ it('diff suggests repairing each damaged log from an intact one', async () => {
   ]);
 });
 
-it.each(['repair', 'diff'])('%s suggests the log that has the damaged entry, not the newest one', async (command) => {
-  const { cwd, damagedFile } = await createDamagedLogs();
-  writeFileSync(damagedFile.replace('node2', 'node1'), readFileSync(damagedFile));
-  for (const [node, committed] of Object.entries({ node1: 3, node2: 3, node3: 2 }))
+/** Writes the logs of a three-node cluster. Each has six entries, and is damaged at the indexes in `damaged`. */
+async function createClusterLogs(nodes: Record<string, { committed: number; damaged: number[]; tail?: string }>) {
+  const cwd = temporaryDirectory();
+  await createCluster(join(cwd, 'raft-data'), { machine: 'kv', ports: [7600, 7601, 7602] });
+  for (const [node, { committed, damaged, tail = '' }] of Object.entries(nodes)) {
+    const log = Buffer.from(encodeFrames(entriesOf([1, 2, 3, 4, 5, 6].map((index) => [1, `put a ${index}`]))));
+    for (const index of damaged) log.write('X', log.indexOf(`put a ${index}`));
+    mkdirSync(join(cwd, 'raft-data', node, 'log'), { recursive: true });
+    writeFileSync(join(cwd, 'raft-data', node, segmentName(1)), Buffer.concat([log, Buffer.from(tail)]));
     writeFileSync(join(cwd, 'raft-data', node, 'commit'), encodeCommitHint(logIndex(committed)));
+  }
+  return cwd;
+}
 
-  const { stdout } = await raft(['log', command], { cwd });
-  const [, suggested = ''] = /raft (log repair \S+node2 --from \S+)/.exec(stdout) ?? [];
+it.each([[[]], [['--from', 'node1']]])('repair with %j suggests the log that has the damaged entry', async (flags) => {
+  const cwd = await createClusterLogs({
+    node1: { committed: 6, damaged: [2] },
+    node2: { committed: 6, damaged: [2] },
+    node3: { committed: 5, damaged: [] },
+  });
+
+  const { stdout } = await raft(['log', 'repair', 'node2', ...flags], { cwd });
+  const [, suggested = ''] = /raft (log repair \S+ --from \S+)/.exec(stdout) ?? [];
 
   expect(await raft([...suggested.split(' '), '--apply'])).toMatchObject({ code: 0 });
-  expect(readFileSync(damagedFile)).toEqual(readFileSync(damagedFile.replace('node2', 'node3')));
+  const readLog = (node: string) => readFileSync(join(cwd, 'raft-data', node, segmentName(1)));
+  expect(readLog('node2')).toEqual(readLog('node3'));
+});
+
+it('repair suggests the log that restores the most entries, if every repair truncates', async () => {
+  const cwd = await createClusterLogs({
+    node1: { committed: 6, damaged: [5] },
+    node2: { committed: 3, damaged: [2, 5], tail: 'torn' },
+    node3: { committed: 6, damaged: [] },
+  });
+  expect((await raft(['log', 'repair', 'node2'], { cwd })).stdout).toMatch(/--from \S+node3 /);
+});
+
+it('repair suggests no log if none has the damaged entry', async () => {
+  const node = { committed: 6, damaged: [2] };
+  const cwd = await createClusterLogs({ node1: node, node2: node, node3: node });
+  const { code, stdout } = await raft(['log', 'repair', 'node2'], { cwd });
+  expect([code, stdout]).toEqual([65, expect.not.stringContaining('--from')]);
+});
+
+it('repair asks for a file if --from is standard input or an archive', async () => {
+  const { cwd, damagedFile } = await createDamagedLogs();
+  const input = readFileSync(damagedFile.replace('node2', 'node3'));
+  writeFileSync(join(cwd, 'node3.gz'), gzipSync(input));
+  for (const from of ['-', 'node3.gz'])
+    expect(await raft(['log', 'repair', 'node2', '--from', from], { cwd, input })).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('Save the log to a file first.'),
+    });
 });
 
 it('repair changes no log that was not named', async () => {
