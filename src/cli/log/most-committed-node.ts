@@ -1,6 +1,6 @@
-import { dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
-import { locateLog } from '../../inspect/source/locate.ts';
+import { getDataDirectory, type LogLocation, locateLog } from '../../inspect/source/locate.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -18,9 +18,10 @@ export async function findMostCommittedNode(dir: string | undefined): Promise<Cl
   return best.node;
 }
 
-/** Returns the logs of the local peers of the node in `dataDir`, those with the most committed entries first. */
-export async function listPeerLogs(dataDir: string): Promise<readonly NamedLog[]> {
-  const selfDataDir = resolve(dataDir);
+/** Returns the logs of the local peers of the node that owns `log`, most committed first, named by data directory. */
+export async function listPeerLogs(log: LogLocation): Promise<readonly NamedLog[]> {
+  const selfDataDir = getDataDirectory(log);
+  if (selfDataDir === undefined) return [];
   const cluster = await readCluster(dirname(selfDataDir)).catch(() => undefined);
   if (cluster?.nodes.some((node) => node.dataDir === selfDataDir) !== true) return [];
   const logs: NamedLog[] = [];

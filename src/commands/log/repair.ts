@@ -1,7 +1,7 @@
 // A donor is the log of another node (`--from`), from which a repair copies damaged or missing entries.
 
 import { realpath } from 'node:fs/promises';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -16,7 +16,7 @@ import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
-import { findDonor } from '../../inspect/repair/find-donor.ts';
+import { findBetterDonor } from '../../inspect/repair/find-donor.ts';
 import { planRepair, type RepairPlan, suggestRepairFromDonor } from '../../inspect/repair/plan.ts';
 import { locateRepairedLog, readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
@@ -34,9 +34,9 @@ export class LogRepair extends BaseCommand {
 
   static override description =
     prose`Without --apply, only shows the plan and every entry that would be lost. A repair drops stray bytes, copies
-entries from another node's log, or truncates the damaged one. It never removes entries known to be committed, and keeps
-a copy of each file that it changes. The exit code is 65 if no safe repair exists, and 73 if you pass --apply while a
-node is using the log.`;
+entries from another node's log, or truncates the damaged one. It never removes entries that this node recorded as
+committed, and keeps a copy of each file that it changes. The exit code is 65 if no safe repair exists, and 73 if you
+pass --apply while a node is using the log.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -90,12 +90,19 @@ node is using the log.`;
     if (flags.apply) return await this.#applyRepair(damagedLog.location, donorLog);
     const plan = await buildRepairPlan(damagedLog.location, donorLog);
     await this.#printPlan(plan);
-    if (plan.verdict === 'repairable' && !this.jsonEnabled()) {
-      const fromFlag = donorLog === undefined ? '' : ` --from ${quoteShellArg(donorLog.location.path)}`;
-      const command = `raft log repair ${quoteShellArg(damagedLog.location.path)}${fromFlag} --apply`;
-      this.note(`Nothing was changed. To apply this plan: ${command}`);
-    }
+    if (plan.verdict === 'repairable' && !this.jsonEnabled()) await this.#suggestNextStep(plan, donorLog);
     return plan.verdict;
+  }
+
+  async #suggestNextStep(plan: RepairPlan, donorLog: ResolvedLog | undefined): Promise<void> {
+    const { location } = plan.survey;
+    const formatCommand = (donorPath: string | undefined) =>
+      `raft log repair ${quoteShellArg(location.path)}${donorPath === undefined ? '' : ` --from ${quoteShellArg(donorPath)}`}`;
+    this.note(`Nothing was changed. To apply this plan: ${formatCommand(donorLog?.location.path)} --apply`);
+    if (plan.abstainThrough === undefined) return;
+    const peers = await listPeerLogs(location);
+    const donor = await withThroughputBar('Comparing', ({ update }) => findBetterDonor(plan, peers, update));
+    if (donor !== undefined) this.note(`To keep more entries: ${formatCommand(donor.name)}`);
   }
 
   async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan['verdict']> {
@@ -126,7 +133,7 @@ node is using the log.`;
   async #printPlan(plan: RepairPlan): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
-    const report = { ...toPlanReport(plan), suggestions: await suggestLocalDonor(plan) };
+    const report = toPlanReport(await suggestLocalDonor(plan));
     this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
@@ -156,7 +163,7 @@ node is using the log.`;
       // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       abstainThrough === undefined
         ? 'The log is repaired.'
-        : 'The log is repaired. The node can catch up only when another node is the leader.',
+        : 'The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: raft recover plan',
     );
   }
 }
@@ -175,14 +182,19 @@ function requireNamedLog(name: string | undefined, { apply }: RepairFlags): stri
   ]);
 }
 
-/** In a local cluster, replaces the general advice to use `--from` with the best donor, or drops it if there is none. */
-async function suggestLocalDonor({ survey, verdict, suggestions }: RepairPlan): Promise<readonly string[]> {
-  const directory = getDataDirectory(survey.location);
-  const peers = verdict === 'refused' && directory !== undefined ? await listPeerLogs(directory) : [];
-  if (peers.length === 0) return suggestions;
-  const donor = await withThroughputBar('Comparing', ({ update }) => findDonor(survey, peers, update));
-  const others = suggestions.filter((line) => line !== suggestRepairFromDonor(survey));
-  return donor === undefined ? others : [suggestRepairFromDonor(survey, donor.name), ...others];
+/** In a local cluster, replaces the general advice of a refusal with the node to copy from. */
+async function suggestLocalDonor(plan: RepairPlan): Promise<RepairPlan> {
+  const { survey } = plan;
+  const peers = plan.verdict === 'refused' ? await listPeerLogs(survey.location) : [];
+  const [peer] = peers;
+  if (peer === undefined) return plan;
+  const donor = await withThroughputBar('Comparing', ({ update }) => findBetterDonor(plan, peers, update));
+  const suggestion =
+    donor === undefined
+      ? `raft log repair ${quoteShellArg(dirname(peer.name))}   # no other node's log helps; if they are damaged too, repair them first`
+      : suggestRepairFromDonor(survey, donor.name);
+  const others = plan.suggestions.filter((line) => line !== suggestRepairFromDonor(survey));
+  return { ...plan, suggestions: [suggestion, ...others] };
 }
 
 async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan> {

@@ -182,6 +182,17 @@ it('repair suggests no log if none has the damaged entry', async () => {
   const cwd = await createClusterLogs({ node1: node, node2: node, node3: node });
   const { code, stdout } = await raft(['log', 'repair', 'node2'], { cwd });
   expect([code, stdout]).toEqual([65, expect.not.stringContaining('--from')]);
+  expect(stdout).toMatch(/raft log repair \S+raft-data {3}# no other node's log helps/);
+});
+
+it.each([
+  [[], true],
+  [[2], false],
+])('repair that truncates suggests a peer damaged at %j: %s', async (damaged, isSuggested) => {
+  const peer = { committed: 6, damaged };
+  const cwd = await createClusterLogs({ node1: peer, node2: { committed: 1, damaged: [2] }, node3: peer });
+  const { code, stderr } = await raft(['log', 'repair', 'node2'], { cwd });
+  expect([code, /To keep more entries: .* --from \S+node1\n?$/.test(stderr)]).toEqual([0, isSuggested]);
 });
 
 it('repair asks for a file if --from is standard input or an archive', async () => {
