@@ -27,9 +27,9 @@ MONITOR (also etcd)
   top                         Watch a live dashboard, or record an incident
 
 INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
-  log verify                  Check a data directory or etcd backup for damage
+  log verify                  Check a data directory or backup file for damage
   log inspect|dump|export     Browse entries, or write JSON, CSV or Parquet
-  log blame KEY               Show how a key changed, and when
+  log blame KEY               Show who changed a key, how and when
   log state                   Show keys and values as of an index or a time
   log stats                   Show what takes up space, and the busiest keys
   log diff                    Compare members' logs, or their keys
