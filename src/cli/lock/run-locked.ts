@@ -4,6 +4,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { accessSync, constants, statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Lock } from '../../client/coordination/types.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
@@ -83,8 +85,9 @@ export async function runLocked(lock: Lock, command: LockedCommand): Promise<Exi
 /** Runs the command. If it was killed or asked to stop, also stops its descendants, and waits while the lock is held. */
 async function runJob(job: Job, lock: Lock, env: NodeJS.ProcessEnv, command: LockedCommand): Promise<ExitStatus> {
   const { argv, note } = command;
-  // Node cannot start a process with an ignored signal, but `nohup` can.
-  const [file = '', ...args] = IS_UNDER_NOHUP ? ['nohup', '--', ...argv] : argv;
+  // Node cannot start a process with an ignored signal, but `nohup` can. It would also hide a failure to start.
+  const needsNohup = IS_UNDER_NOHUP && isRunnable(argv[0] ?? '', env.PATH);
+  const [file = '', ...args] = needsNohup ? ['nohup', '--', ...argv] : argv;
   let child: ChildProcess;
   try {
     child = spawn(file, args, { stdio: 'inherit', env });
@@ -109,6 +112,19 @@ async function runJob(job: Job, lock: Lock, env: NodeJS.ProcessEnv, command: Loc
   } finally {
     relay.close();
   }
+}
+
+/** Whether `execvp` would find an executable file. The default is its search path if PATH is not set. */
+function isRunnable(program: string, searchPath = '/usr/bin:/bin'): boolean {
+  const paths = program.includes('/') ? [program] : searchPath.split(':').map((directory) => join(directory, program));
+  return paths.some((path) => {
+    try {
+      accessSync(path, constants.X_OK);
+      return statSync(path).isFile();
+    } catch {
+      return false;
+    }
+  });
 }
 
 function buildJobEnvironment({ name, token, slot }: Lock, jobId: string): NodeJS.ProcessEnv {

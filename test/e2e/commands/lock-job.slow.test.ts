@@ -75,6 +75,13 @@ describe('the command of raft lock', () => {
     expect(await job.ended).toMatchObject({ code: 0, stdout: 'alive\n' });
   });
 
+  it('does not count a command that cannot start as a run under nohup', async () => {
+    const run = (...command: string[]) =>
+      lock('typo --at-most-every 20h', command, { env: { _: '/usr/bin/nohup' } }).ended;
+    expect([(await run('no-such-program')).code, (await run(cluster.dir)).code]).toEqual([127, 126]);
+    expect(await run('echo', 'ran')).toMatchObject({ code: 0, stdout: 'ran\n' });
+  });
+
   it.each([
     ['argument', '"$@" echo "$(printf "\\351")"'],
     ['variable "X"', 'X=$(printf "\\351") "$@" echo'],
