@@ -25,6 +25,11 @@ const SECRET_TEXT_PATTERN = new RegExp(
   'i',
 );
 
+/** Prepares a user's key for `isSecretValue`, which would take a name such as `DbPassword` for a built-in field. */
+export function toUserChosenName(key: string): string {
+  return key.toLowerCase();
+}
+
 /** Whether a value in a message is a secret. `path` is its dotted field path, and `name` is its field name or key. */
 export function isSecretValue(value: Uint8Array, path: string, name: string): boolean {
   if (value.length === 0) return false;

@@ -3,7 +3,7 @@ import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/describe-command.ts';
 import { COMMAND_LOG_TYPE, decodeHashicorpPayload } from './describe-entry.ts';
-import { isSecretValue } from './secret-values.ts';
+import { isSecretValue, toUserChosenName } from './secret-values.ts';
 
 /** Masks the secrets in Consul's and Nomad's messages. Vault's values are already encrypted. */
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
@@ -62,7 +62,11 @@ function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8A
     const key = value.get('Key');
     return [...value].flatMap(([field, child]) =>
       // In the key-value store, judge a `Value` by the name of its `Key`.
-      findSecrets(child, `${path}.${field}`, field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field),
+      findSecrets(
+        child,
+        `${path}.${field}`,
+        field === 'Value' && key instanceof Uint8Array ? toUserChosenName(decodeUtf8(key)) : field,
+      ),
     );
   }
   return Array.isArray(value) ? value.flatMap((child) => findSecrets(child, path, name)) : [];

@@ -15,6 +15,16 @@ it('the messages of Consul for peerings, which are in Protocol Buffers, are mask
   expect(foreign?.payload.description).toBe('set peering: 12 bytes');
 });
 
+it('masks the value of a Consul key that is named like a built-in field', () => {
+  const text = (value: string) => Buffer.concat([Buffer.of(0xa0 + value.length), encodeUtf8(value)]);
+  const entry = [Buffer.of(0x82), ...['Key', 'DbPassword', 'Value', 'hunter2'].map(text)];
+  // A KVSRequest (type 2) in MessagePack.
+  const data = Buffer.concat([Buffer.of(2, 0x82), ...['Op', 'set', 'DirEnt'].map(text), ...entry]);
+  const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
+  const { command } = maskHashicorpSecrets(new ChunkAssembler().toLogEntry(log, { offset: 0, recordBytes: 1 }));
+  expect(decodeUtf8(command)).toMatch(/DbPassword.*\(masked\)$/s);
+});
+
 it.each([
   ['app/db_password', 'hunter2', true],
   ['DB_PWD', 'hunter2', true],

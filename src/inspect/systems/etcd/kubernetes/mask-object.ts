@@ -6,7 +6,7 @@ import { isObjectOrArray } from '../../../../lib/json.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../../logfmt/replace-fields.ts';
 import { SECRET_MASK } from '../../foreign-entry.ts';
-import { isSecretValue } from '../../hashicorp/secret-values.ts';
+import { isSecretValue, toUserChosenName } from '../../hashicorp/secret-values.ts';
 import { CBOR_PREFIX, decodeEnvelope, decodeStoredObject, PROTOBUF_PREFIX } from './decode-object.ts';
 import { formatExactJson, parseShallowJson } from './exact-json.ts';
 import { getFields } from './field-table.ts';
@@ -35,8 +35,7 @@ export function maskKubernetesObject(value: Uint8Array): Uint8Array {
 }
 
 function isCredential(value: Uint8Array, name: string): boolean {
-  // Lower case, because Consul's rule exempts names such as `DbPassword` as fields of its own.
-  return isSecretValue(value, '', REFERENCE_PATTERN.test(name) ? '' : name.toLowerCase());
+  return isSecretValue(value, '', REFERENCE_PATTERN.test(name) ? '' : toUserChosenName(name));
 }
 
 function maskStruct(struct: Uint8Array, structType: string): Uint8Array {

@@ -6,7 +6,7 @@ import { formatStoredValue } from '../../foreign-replay.ts';
 import { quote } from '../command-summary.ts';
 import type { MsgpackCommand } from '../message.ts';
 import { getListField, getMapField, getTextField } from '../message.ts';
-import { isSecretValue } from '../secret-values.ts';
+import { isSecretValue, toUserChosenName } from '../secret-values.ts';
 import { ConsulCatalog, type ConsulSession } from './catalog.ts';
 import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
@@ -171,7 +171,7 @@ export class ConsulReplay {
 }
 
 function isSecretKeyValue(key: string, value: Uint8Array): boolean {
-  return isSecretValue(value, '.DirEnt.Value', key);
+  return isSecretValue(value, '.DirEnt.Value', toUserChosenName(key));
 }
 
 /** In `event`, `before` and `after` are null if the key does not exist, and undefined if its state is unknown. */
