@@ -163,6 +163,7 @@ function findSelfUrlInPeers(
   if (advertise !== undefined && advertise !== self.url)
     throw createUsageError(
       `${format('advertise')} is ${advertise}, but ${format('peers')} has this node at ${self.url}.`,
+      [`If the node has moved, omit ${format('peers')}.`],
     );
   return self.url;
 }

@@ -30,6 +30,7 @@ import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogInspect extends LogCommand {
   static override summary = "Browse a log's entries and damage.";
@@ -72,7 +73,7 @@ range set by --from and --to. Safe to run on a live node, where a write in progr
     const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
     if (flags.follow && (log === STDIO_PATH || (await getReadablePath(log)) !== log))
       throw createUsageError('--follow does not work with standard input or an archive.', [
-        'raft log inspect -   # shows the whole log',
+        `raft log inspect ${quoteShellArg(log)}   # shows the whole log`,
       ]);
     const { location, writerStatus } = await this.requirePast(log, flags);
     const selection = await resolveSelection(location, flags, this.note);
