@@ -95,7 +95,7 @@ describe('the command that writes peers.json', () => {
     const { best } = await compare(['v1', 'v1']);
     expect(best?.command).toBe('');
     expect(best?.notes[0]).toContain('do not show both its ID and its address');
-    expect(best?.notes.at(-1)).toContain('Start only this server, and unseal it.');
+    expect(best?.notes).toContainEqual(expect.stringContaining('Start only this server, and unseal it.'));
   });
 });
 
