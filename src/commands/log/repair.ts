@@ -191,7 +191,7 @@ async function suggestLocalDonor(plan: RepairPlan): Promise<RepairPlan> {
   const donor = await withThroughputBar('Comparing', ({ update }) => findBetterDonor(plan, peers, update));
   const suggestion =
     donor === undefined
-      ? `raft log repair ${quoteShellArg(dirname(peer.name))}   # no other node's log helps; if they are damaged too, repair them first`
+      ? `raft log repair ${quoteShellArg(dirname(peer.name))}   # found no usable log to copy from; if the others are damaged too, repair them first`
       : suggestRepairFromDonor(survey, donor.name);
   const others = plan.suggestions.filter((line) => line !== suggestRepairFromDonor(survey));
   return { ...plan, suggestions: [suggestion, ...others] };

@@ -182,7 +182,7 @@ it('repair suggests no log if none has the damaged entry', async () => {
   const cwd = await createClusterLogs({ node1: node, node2: node, node3: node });
   const { code, stdout } = await raft(['log', 'repair', 'node2'], { cwd });
   expect([code, stdout]).toEqual([65, expect.not.stringContaining('--from')]);
-  expect(stdout).toMatch(/raft log repair \S+raft-data {3}# no other node's log helps/);
+  expect(stdout).toMatch(/raft log repair \S+raft-data {3}# found no usable log to copy from/);
 });
 
 it.each([
