@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { ChunkAssembler } from '../../../../src/inspect/systems/hashicorp/chunk-assembler.ts';
+import { ConsulReplay } from '../../../../src/inspect/systems/hashicorp/consul/replay.ts';
 import { isSecretValue } from '../../../../src/inspect/systems/hashicorp/secret-values.ts';
 import { maskHashicorpSecrets } from '../../../../src/inspect/systems/hashicorp/secrets.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
@@ -23,6 +24,15 @@ it('masks the value of a Consul key that is named like a built-in field', () => 
   const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
   const { command } = maskHashicorpSecrets(new ChunkAssembler().toLogEntry(log, { offset: 0, recordBytes: 1 }));
   expect(decodeUtf8(command)).toMatch(/DbPassword.*\(masked\)$/s);
+});
+
+it.each([
+  ['DbPassword', true],
+  ['DbHost', false],
+])("the key %s in Consul's replayed state is secret: %s", (key, isSecret) => {
+  const replay = new ConsulReplay({ isComplete: true, needsValue: () => true });
+  replay.restore({ type: 2, fields: new Map(Object.entries({ Key: encodeUtf8(key), Value: encodeUtf8('hunter2') })) });
+  expect([...replay.listItems()]).toMatchObject([{ key, isSecret }]);
 });
 
 it.each([
