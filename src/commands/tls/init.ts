@@ -24,7 +24,7 @@ not copy the directory to the nodes. Use a separate CA for each cluster.`;
     const caFlag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
     this.printResult({ directory }, () =>
       [
-        `The certificate authority is in ${directory}. Next:`,
+        `The certificate authority is in ${directory}. Keep ca.key secret. Next:`,
         `  raft tls issue --node 1${caFlag}             # for each node`,
         `  raft tls issue NAME --role admin${caFlag}    # for each person or program`,
       ].join('\n'),
