@@ -19,11 +19,12 @@ export class Status extends BaseCommand {
 
   static override description =
     prose`Queries each node directly, so it works without a leader. Lag is how far a node trails the leader, in log
-entries. The exit code is 69 if no leader has a quorum. For a live view with more detail, use raft top.
+entries. The exit code is 0 if a leader has a quorum, 69 if not, and 77 if certificate errors block access to all
+nodes. For a live view with more detail, use raft top.
 
-For etcd, --endpoints (an alias of --server), --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER is
-ignored. All requests are read-only, except the login with --user. In a terminal, the command detects etcd on this host
-if it finds no other cluster.
+For etcd, --endpoints (an alias of --server), --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER
+is ignored. All requests are read-only, except the login with --user. In a terminal, the command detects etcd on this
+host if it finds no other cluster.
 
 If all members are down, pass their data directories, or copies of them, to see which one to recover from.`;
 

@@ -16,7 +16,6 @@ export class BackupCommand extends BaseCommand {
 
   static override description =
     prose`Saves a snapshot, then each committed entry, until you press Ctrl-C. To restore, use raft snapshot restore.
-With your own state machine, pass --machine FILE, or raft cannot check that the entries can be restored.
 docs/guides/backup.md explains retention, exit codes, and how to copy a backup while it runs.`;
 
   static override examples = [

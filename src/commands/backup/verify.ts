@@ -12,9 +12,8 @@ export class BackupVerify extends BaseCommand {
 
   static override description =
     prose`Replays all entries, and compares the result with later snapshots and with the state hashes that the nodes
-reported. With your own state machine, entries are replayed only if you pass --machine FILE. Works offline. The exit
-code is 65 if a file is damaged or lost. Entries that the backup never received are listed as missing, but do not count
-as damage.`;
+reported. Works offline. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are
+listed as missing, but do not count as damage.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 

@@ -8,8 +8,8 @@ export class ConfigRemove extends MembershipCommand {
   static override summary = 'Remove members from a cluster.';
 
   static override description =
-    prose`A removed node keeps its data. It exits, unless it runs with --auto-join. A removed leader hands over
-leadership once the change is committed. Members that are down can be removed, too.`;
+    prose`A removed node keeps its data. It exits, unless it runs with --auto-join. You can also remove the leader,
+and members that are down.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node3',

@@ -28,7 +28,7 @@ expires, even if it had a TTL before.`;
   };
 
   static override flags = {
-    ttl: leaseTtlFlag({ description: 'Expire the key after this time. The timer restarts with each new leader.' }),
+    ttl: leaseTtlFlag({ description: 'Keep the key for at least this long, then expire it.' }),
     'keep-alive': Flags.boolean({
       description: `Keep running and renew the key. If this process dies, the key expires after --ttl (${LEASE_TTL_MS / 1_000}s if not set).`,
     }),

@@ -36,9 +36,9 @@ export class LogInspect extends LogCommand {
   static override summary = "Browse a log's entries and damage.";
 
   static override description =
-    prose`In a terminal, opens a full-screen viewer: press ? for help, s to show the state (raft's own logs only), and q
-to quit. Otherwise prints a table, or one object per line with --json. Filters do not hide damage, except outside the
-range set by --from and --to. Safe to run on a live node, where a write in progress does not count as damage.`;
+    prose`In a terminal, opens a full-screen viewer: press ? for help and q to quit. Otherwise prints a table, or one
+object per line with --json. Filters do not hide damage, except outside the range set by --from and --to. Safe to run
+on a live node, where a write in progress does not count as damage.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',

@@ -20,10 +20,9 @@ export class LogSalvage extends BaseCommand {
 
   static override description =
     prose`Stop etcd first. Reads whatever is left of the database, the log and any backups, and writes a file that
-etcdutl snapshot restore accepts. Data from several members fills more gaps. A report, OUTPUT.report.ndjson, lists each
-uncertain key and the reason; --json also prints it. The input is never modified. If a healthy member has the newest
-data, recover from that instead. To compare members, use raft log diff; to see how to replace the damaged one, run raft
-log verify on it.`;
+etcdutl snapshot restore accepts. A report, OUTPUT.report.ndjson, lists each uncertain key and the reason; --json also
+prints it. The input is never modified. If a healthy member has the newest data, recover from that instead. To compare
+members, use raft log diff; to see how to replace the damaged one, run raft log verify on it.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --output rescued.db',

@@ -34,14 +34,13 @@ export class LogState extends LogCommand {
   static override summary = 'Show the keys and values as of an index or a time.';
 
   static override description =
-    prose`Replays the log, from the first entry or from a snapshot. For etcd, earlier states also come from its database
-and from --backup, and the exit code is 78 if the requested state cannot be determined. For Nomad, the keys are
-variables, named PATH or NAMESPACE/PATH, and jobs and tokens are listed after them. LOG can also be a Consul, Nomad or
-Vault backup. Safe to run on a live node.
+    prose`Replays the log, from the first entry or from a snapshot. For etcd, earlier states also come from its
+database and from --backup, and the exit code is 78 if the requested state cannot be determined. Nomad variables are
+named PATH or NAMESPACE/PATH. LOG can also be a Consul, Nomad or Vault backup. Safe to run on a live node.
 
---json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to be
-committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects". With
---machine FILE, it holds your machine's complete state, or only a state hash if the machine does not use
+--json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to
+be committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects".
+With --machine FILE, it holds your machine's complete state, or only a state hash if the machine does not use
 defineMachine.`;
 
   static override examples = [

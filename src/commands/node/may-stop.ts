@@ -11,10 +11,10 @@ export class NodeMayStop extends BaseCommand {
   static override summary = 'Check whether a node can be stopped without losing quorum.';
 
   static override description =
-    prose`The exit code is 0 if a majority of the voters would still be healthy, connected, caught up and not reserved,
-and 3 if not. With --reserve, later checks count this node as down, so that two operators cannot each stop a node when
-only one can be spared. A reservation lasts until the node has restarted and caught up, or until it expires.
-Reservations require the key-value store.`;
+    prose`The exit code is 0 if enough healthy voters would remain to form a majority, and 3 if not. With --reserve,
+later checks count this node as down, so that two operators cannot each stop a node when only one can be spared. A
+reservation lasts until the node has restarted and caught up, or until it expires. Reservations require the key-value
+store.`;
 
   static override usage = [
     'node may-stop NODE [--reserve TIME [--share]] [--wait TIME]',

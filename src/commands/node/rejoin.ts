@@ -34,10 +34,10 @@ export class NodeRejoin extends MembershipCommand {
   static override summary = 'Rebuild a node that has lost data, by removing it and adding it back.';
 
   static override description =
-    prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into a
-subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run the
-command on the node's host with --data-dir. A node that is not part of a local cluster then runs in the foreground. If
-such a node's directory is empty, use raft config remove and raft node run --join instead.`;
+    prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into
+a subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run
+the command on the node's host with --data-dir. A node that is not part of a local cluster then runs in the
+foreground.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',

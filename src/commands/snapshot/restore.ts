@@ -39,12 +39,11 @@ export class SnapshotRestore extends BaseCommand {
 
   static override description =
     prose`With --peers and --output, creates a data directory for each member of a new cluster. Copy each one to its
-host, and start the nodes. Then restart the clients, whose sessions and locks are not restored. For a local cluster,
-use raft cluster up --restore.
+host, start the nodes, and restart the clients. For a local cluster, use raft cluster up --restore.
 
 With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
-that were created later, but skips keys with a lease. The exit code is 3 if an affected key changes during the restore.
-If you pass --prefix "" or the backup is from another cluster, a warning shows how many keys will be deleted.`;
+that were created later. The exit code is 3 if an affected key changes during the restore. If you pass --prefix "" or
+the backup is from another cluster, a warning shows how many keys will be deleted.`;
 
   static override usage = [
     'snapshot restore FILE --peers ID=URL,… --output DIR [--at INDEX|TIME]',

@@ -20,11 +20,8 @@ export class TlsIssue extends BaseCommand {
   static override summary = 'Issue a node certificate, or a client certificate or token.';
 
   static override description =
-    prose`Writes one file with the private key, the certificate and the CA certificate. Pass the file with --tls; client
-commands also read its path from RAFT_TLS. The read role allows reads, the write role adds writes, and the admin role
-adds membership changes, leadership transfers, node reservations and raft upgrade finish. The log records the client's
-name with each write. Clients that cannot use a certificate can send a token instead, in the header "Authorization:
-Bearer TOKEN".`;
+    prose`Writes one file with the private key, the certificate and the CA certificate. Pass the file with --tls;
+client commands also read its path from RAFT_TLS. The log records the client's name with each write.`;
 
   static override usage = [
     'tls issue NAME --role read|write|admin [--token]',
@@ -40,7 +37,11 @@ Bearer TOKEN".`;
   static override args = { name: optionalArgument('Name of a person or a program.') };
 
   static override flags = {
-    role: Flags.option({ options: CLIENT_ROLES, description: 'Access level to grant.', exclusive: ['node'] })(),
+    role: Flags.option({
+      options: CLIENT_ROLES,
+      description: 'Access level to grant. Cluster changes need admin.',
+      exclusive: ['node'],
+    })(),
     node: Flags.custom<NodeId>({
       description: 'ID of a node, instead of a NAME.',
       helpValue: 'ID',
@@ -56,7 +57,7 @@ Bearer TOKEN".`;
       description: `Validity period in days. Default: ${DEFAULT_VALIDITY_DAYS}.`,
       max: VALIDITY_DAYS_MAX,
     }),
-    token: Flags.boolean({ description: 'Print a token instead of writing a certificate.', exclusive: ['node'] }),
+    token: Flags.boolean({ description: 'Print an HTTP bearer token instead of a certificate.', exclusive: ['node'] }),
     ca: directoryFlag({ description: "CA directory. Default: ./tls, or the local cluster's." }),
   };
 
