@@ -74,6 +74,10 @@ export async function getReadablePath(path: string): Promise<string> {
   return (await openPackedFile(path)).path;
 }
 
+export async function isStreamOrArchive(name: string): Promise<boolean> {
+  return name === STDIO_PATH || (await getReadablePath(name)) !== name;
+}
+
 async function copyIfPipe(path: string): Promise<string> {
   if (path === STDIO_PATH) {
     requireRedirectedInput('A log');

@@ -1,12 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
+import { isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -71,7 +70,7 @@ on a live node, where a write in progress does not count as damage.`;
     // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
     const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
     const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
-    if (flags.follow && (log === STDIO_PATH || (await getReadablePath(log)) !== log))
+    if (flags.follow && (await isStreamOrArchive(log)))
       throw createUsageError('--follow does not work with standard input or an archive.', [
         `raft log inspect ${quoteShellArg(log)}   # shows the whole log`,
       ]);

@@ -6,10 +6,9 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
-import { findNativeLog, getReadablePath, type ResolvedLog } from '../../cli/log/find-log.ts';
+import { findNativeLog, isStreamOrArchive, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
@@ -211,10 +210,6 @@ async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | un
 async function openDonor({ location, writerStatus }: ResolvedLog, onProgress: OnProgress): Promise<Donor> {
   const progress = await createLogProgress(location, onProgress);
   return await Donor.open({ name: location.path, location, writerStatus, progress });
-}
-
-async function isStreamOrArchive(name: string): Promise<boolean> {
-  return name === STDIO_PATH || (await getReadablePath(name)) !== name;
 }
 
 /** Throws if the user named one segment file inside a data directory, instead of the directory. */
