@@ -267,6 +267,11 @@ export interface ServiceStatus {
   readonly isOutdated: boolean;
   /** The node that detected this node's data loss, if known. It need not be a member. */
   readonly outdatedBy?: NodeId;
+  /**
+   * The last index that the node truncated and may have acknowledged. Present until a leader has resent or replaced
+   * those entries. Meanwhile, the node does not campaign, and votes as if it still had them.
+   */
+  readonly abstainThrough?: LogIndex;
   /** The cluster's feature level, as far as this node has applied the log: see `LEVEL_MAX`. */
   readonly level?: number;
   /** The highest feature level that this node's version supports. */

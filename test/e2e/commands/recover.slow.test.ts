@@ -60,6 +60,29 @@ it('a damaged log and an old copy cost nothing: the plan names the commands that
   expect((await cluster.leader()).members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
 });
 
+it('status leads to a recovery if every node has truncated its last entry', async () => {
+  const cluster = await TestCluster.up(3);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.do('kv put color blue', 'kv put size big', 'cluster down');
+  for (const name of ['node1', 'node2', 'node3']) {
+    const { dataDir } = await cluster.node(name);
+    // A node never truncates an entry that its commit file covers.
+    await rm(join(dataDir, 'commit'), { force: true });
+    const log = join(dataDir, 'log', '00000000000000000001.log');
+    const bytes = await readFile(log);
+    bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
+    await writeFile(log, bytes);
+  }
+  await cluster.do('cluster start');
+
+  await eventually('status names the cause and the next command', async () => {
+    const { stdout } = await cluster.run('status');
+    return /No leader: node1, node2 and node3 truncated entries.*\n {2}raft recover plan/.test(stdout);
+  });
+  await cluster.do('cluster down', 'recover apply', 'cluster start');
+  expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'blue' });
+});
+
 it('logs that contradict each other are recovered only with --force', async () => {
   const parent = temporaryDirectory();
   await createLog(parent, '1', [1, 3, 3, 3], 4);

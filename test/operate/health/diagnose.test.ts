@@ -3,7 +3,7 @@ import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { Problem } from '../../../src/operate/health/overview.ts';
 import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
-import { nodeId, term } from '../../../src/raft/model/brands.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { member } from '../../cli/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
@@ -269,6 +269,23 @@ describe('too many commands', () => {
     const answers = threeNodes({ 1: { stats: { queues: many } }, 2: { stats: { latencies: late } } });
 
     expect(problems(answers)).toMatchObject([{ code: 'overload', nodes: ['node1'] }]);
+  });
+});
+
+describe('a cluster without a leader', () => {
+  const waiting = { status: { role: 'follower', leaderId: null } } as const;
+  const truncated = { status: { ...waiting.status, abstainThrough: logIndex(4) } } as const;
+
+  it('names the nodes that truncated entries, if an election needs one of their votes', () => {
+    expect(problems(threeNodes({ 1: truncated, 2: truncated, 3: waiting }))).toMatchObject([
+      { code: 'no-leader', nodes: ['node1', 'node2'], suggestions: [expect.stringContaining('raft recover plan')] },
+    ]);
+  });
+
+  it('is only electing one, if the other voters are a majority', () => {
+    expect(problems(threeNodes({ 1: truncated, 2: waiting, 3: waiting }))).toMatchObject([
+      { code: 'no-leader', nodes: [], suggestions: ['raft top'] },
+    ]);
   });
 });
 

@@ -90,6 +90,7 @@ export const nodeStatus = object<NodeStatus>({
   commands: optional(array(string)),
   isOutdated: boolean,
   outdatedBy: optional(id),
+  abstainThrough: optional(integer),
   // The cluster's feature level, and the highest one that this node's release supports.
   level: optional(integer),
   levelMax: optional(integer),

@@ -216,11 +216,21 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
   return hasLostContact && hasRunLongEnough(node);
 }
 
-/** Reports an election in progress, if no earlier rule explains why there is no leader. */
+/** Reports an election that is in progress or may be blocked, if no earlier rule explains why there is no leader. */
 export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
-  if (hasKnownLeader(observation) || observation.membershipSource === null || diagnosed.size > 0) return [];
-  const message = 'No leader: an election is in progress.';
-  return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
+  const { membershipSource } = observation;
+  if (hasKnownLeader(observation) || membershipSource === null || diagnosed.size > 0) return [];
+  const voters = findLargestVoterGroup(observation);
+  const abstaining = voters.filter(({ report }) => report?.status.abstainThrough !== undefined);
+  const unrestricted = voters.filter((node) => !abstaining.includes(node));
+  if (abstaining.length === 0 || isMajority(unrestricted, membershipSource.members)) {
+    const message = 'No leader: an election is in progress.';
+    return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
+  }
+  const message =
+    `No leader: ${formatNodeNames(abstaining)} truncated entries that may have been acknowledged. ` +
+    'Only a node that still has those entries can be elected.';
+  return [{ code: 'no-leader', nodes: abstaining, message, suggestions: [REPAIR_SUGGESTION] }];
 }
 
 /** Returns the number of unplanned leader changes in the last minute, or 0 if that is too few to be a problem. */

@@ -30,7 +30,7 @@ export function buildServerStatus(server: {
   readonly applier: Pick<Applier, 'lastApplied' | 'level'>;
 }): ServiceStatus {
   const { name, core, applier } = server;
-  const { outdatedBy } = core;
+  const { outdatedBy, abstainThrough } = core;
   return {
     id: core.options.id,
     name,
@@ -47,6 +47,7 @@ export function buildServerStatus(server: {
     isOutdated: outdatedBy !== undefined,
     // `outdatedBy` is the peer that detected this node's data loss. The node's own id stands for an unknown peer.
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
+    ...(abstainThrough === 0 ? {} : { abstainThrough }),
     level: applier.level,
     levelMax: core.options.levelMax,
     members: listAllMembers(core.configuration).map((member) =>
