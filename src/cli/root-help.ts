@@ -57,5 +57,5 @@ TEST
   chaos, simulate             Inject random faults, in real or simulated time
   bench                       Measure throughput and latency
 
-Flags and examples: raft COMMAND --help. Every command accepts --json.
+Flags and examples: raft COMMAND --help. The commands above accept --json.
 Shell completion: raft autocomplete. Version: raft --version.`;
