@@ -10,7 +10,7 @@ export class TlsInit extends BaseCommand {
 
   static override description =
     prose`Writes ca.crt, which is public, and ca.key, which must stay secret: it gives full control of the cluster. Do
-not copy the directory to the nodes. Use a separate CA for each cluster.`;
+not copy the directory to the nodes.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> ~/raft-tls'];
 
