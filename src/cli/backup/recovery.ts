@@ -170,7 +170,9 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
   return [
     plan.differences.conflicts > 0
       ? `The logs contradict each other. Only the writes in ${name}'s log are preserved.`
-      : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
+      : safeThrough === 0n
+        ? 'The logs do not show which acknowledged writes are preserved.'
+        : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
     ...(plan.differences.conflicts > 0 && strayed.length > 0
       ? [
           `To keep the writes of ${formatSurvivorNames(strayed)} instead (if you recreated the cluster on purpose):`,

@@ -79,7 +79,9 @@ it('status leads to a recovery if every node has truncated its last entry', asyn
     const { stdout } = await cluster.run('status');
     return /No leader: node1, node2 and node3 truncated entries.*\n {2}raft recover plan/.test(stdout);
   });
-  await cluster.do('cluster down', 'recover apply', 'cluster start');
+  await cluster.do('cluster down');
+  expect((await cluster.run('recover', 'plan')).stdout).toContain('do not show which acknowledged writes');
+  await cluster.do('recover apply', 'cluster start');
   expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'blue' });
 });
 
