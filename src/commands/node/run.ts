@@ -138,8 +138,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       dependsOn: ['tls'],
     }),
     insecure: Flags.boolean({
-      description:
-        'Let other hosts connect without TLS, with full read and write access. Also needed for a single-node cluster behind a proxy that terminates TLS.',
+      description: 'Let other hosts connect without TLS, with full read and write access.',
       exclusive: ['tls'],
     }),
     machine: createMachineFlag(
