@@ -19,6 +19,8 @@ export class LocalCaller implements CallTransport {
   /** Set by `drain`; new calls are then refused. Aborted when the last pending call finishes, to wake `drain`. */
   #drainController: AbortController | undefined;
   #isClosed = false;
+  /** Why the node stopped by itself. Null while it runs, and after a requested stop. */
+  #stopReason: RaftError | null = null;
 
   constructor(getServer: () => Server) {
     this.#getServer = getServer;
@@ -66,18 +68,19 @@ export class LocalCaller implements CallTransport {
   }
 
   /** Ends the retries of the remaining calls, because the node has stopped for good. */
-  close(): void {
+  close(reason: RaftError | null): void {
     this.#isClosed = true;
+    this.#stopReason = reason;
   }
 
   #startCall({ timeoutMs = CLIENT_TIMEOUT_MS, signal }: CallOptions): Deadline {
-    if (this.#drainController !== undefined) throw createStoppedError();
+    if (this.#drainController !== undefined) throw createStoppedError(this.#stopReason);
     this.#pendingCount++;
     return new Deadline(timeoutMs, signal);
   }
 
   #requireServer(): Server {
-    if (this.#isClosed) throw createStoppedError();
+    if (this.#isClosed) throw createStoppedError(this.#stopReason);
     return this.#getServer();
   }
 
@@ -119,6 +122,9 @@ function toRequestOptions({ signal }: Deadline, remainingMs: number) {
   return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
 }
 
-function createStoppedError(): RaftError {
-  return new RaftError('stopping', 'This node has stopped. The call had no effect.');
+/** Includes the reason, because an unhandled rejection ends the process before the node can log it. */
+function createStoppedError(reason: RaftError | null): RaftError {
+  const message = 'This node has stopped. The call had no effect.';
+  if (reason === null) return new RaftError('stopping', message);
+  return new RaftError('stopping', `${message} ${reason.message}`, { suggestions: reason.suggestions, cause: reason });
 }

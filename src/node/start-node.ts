@@ -88,7 +88,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
   const drain = () => (drained ??= leadership.close().then(() => caller.drain()));
   const stopped = ended.then(async (reason) => {
     client.close();
-    caller.close();
+    caller.close(reason);
     await drain();
     if (reason?.code === 'removed') logger.warn([reason.message, 'It has stopped.', ...reason.suggestions].join(' '));
     else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger, wasStoppedRead)))(reason);

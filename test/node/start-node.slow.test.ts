@@ -115,6 +115,21 @@ describe('a defined machine', () => {
     expect(reason).toEqual(failure('configuration', 'lacks a command that the log has enabled: clear'));
   });
 
+  it('tells a caller why the node has stopped', async () => {
+    const { getOptions } = await planCluster(1);
+    const upgraded = await stopAfterTest(startNode({ machine: queueWithClear, ...getOptions(0) }));
+    await eventually('clear is enabled', () => upgraded.commands.clear().then(() => true));
+    await upgraded.stop();
+
+    const node = await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
+    const whileFailing = await node.commands.add('mail', PATIENT).catch((error) => error);
+    const afterwards = await node.queries.size().catch((error) => error);
+    for (const error of [whileFailing, afterwards]) {
+      expect(error).toEqual(failure('stopping', 'lacks a command that the log has enabled: clear'));
+      expect(error.cause).toBe(await node.stopped);
+    }
+  });
+
   it('can be cancelled while the cluster that it joins has no leader', async () => {
     const { getOptions } = await planCluster(2);
     await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
