@@ -15,7 +15,10 @@ import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
-const BACKUP_ADVICE = 'To look further back, add a backup from before the deletion: --backup FILE';
+const HISTORY_ADVICE = [
+  'To look further back, add a backup from before the deletion: --backup FILE',
+  'If this is a copy from before the deletion, copy the data again, into a new directory.',
+];
 
 export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
@@ -87,7 +90,7 @@ cluster is modified.`;
     const unmatched = listUnmatchedNames(selected, request.names).join(', ');
     if (unmatched !== '')
       throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched}.`, {
-        suggestions: ['Name a Kubernetes object as KIND/NAME, such as deployment/api.', BACKUP_ADVICE],
+        suggestions: ['Name a Kubernetes object as KIND/NAME, such as deployment/api.', ...HISTORY_ADVICE],
       });
     if (output === undefined || selected.length === 0) {
       const listed = selectListed(selected, request.names);
@@ -101,7 +104,7 @@ cluster is modified.`;
         this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
       if (rows.length > 0) return;
       throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
-        suggestions: [BACKUP_ADVICE],
+        suggestions: HISTORY_ADVICE,
       });
     }
     const plan = planUndelete(history, selected, { ...request, output });

@@ -8,7 +8,8 @@ export const REMARKS = {
   finished: 'Left out: %.\nThey had finished. To rerun one, pass its name.',
   'possibly-finished': 'Left out: %.\nThey may have finished during a gap in the history. To rerun one, pass its name.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
-  'deleted-earlier': 'Left out: %.\nThey were deleted earlier. To write them too, add --since TIME.',
+  'deleted-earlier':
+    'Left out: %.\nThey were deleted before their namespace or CRD. To write them too, add --since TIME, such as 1h.',
   'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
   encrypted:
     'Left out: %.\nThey are encrypted. If the API server still has the key, put them into etcd last: repeat this\ncommand with their --prefix, such as /registry/secrets/, and another --output.',

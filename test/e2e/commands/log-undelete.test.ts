@@ -24,7 +24,13 @@ it('lists what users deleted, and groups the objects of a namespace', async () =
   );
   const earlier = await undelete('--until', '2026-12-25T20:36:10Z', '--json');
   expect(jsonLines(earlier.stdout)).toMatchObject([{ key: '/registry/deployments/default/api', existsAgain: false }]);
-  expect((await undelete('deployment/nothing')).code).toBe(3);
+});
+
+it.each(['deployment/nothing', '--namespace=nothing'])('suggests an older and a newer source for %s', async (arg) => {
+  const { code, stderr } = await undelete(arg);
+  expect(code).toBe(3);
+  expect(stderr).toContain('--backup FILE');
+  expect(stderr).toContain('If this is a copy from before the deletion, copy the data again');
 });
 
 it('says that listing restores nothing, and what to add', async () => {
