@@ -56,7 +56,8 @@ token that increases with each holder. If the lock is lost or cannot be renewed,
     wait: longDurationFlag({ description: 'Wait at most this long. Default: forever.' }),
     slots: countFlag({ max: LOCK_SLOTS_MAX, description: 'Allow this many holders at once. Default: 1.' }),
     'at-most-every': leaseTtlFlag({
-      description: 'Skip the command and exit with 0 if any host started it within this period.',
+      description:
+        'Skip the command and exit with 0 if any host started it within this period. The default unit is seconds.',
       exclusive: ['slots', 'list'],
     }),
     ttl: leaseTtlFlag({
