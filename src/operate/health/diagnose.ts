@@ -44,6 +44,7 @@ const RULES: readonly HealthRule[] = [
   networkRules.findSlowNetwork,
   performanceRules.findLaggingNodes,
   networkRules.findBrokenLinks,
+  availabilityRules.findBlockedElection,
   availabilityRules.findMissingLeader,
   availabilityRules.findFrequentElections,
   availabilityRules.findNodesNotAdded,

@@ -13,6 +13,7 @@ import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
+import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import type { NodeOverview } from './overview.ts';
 
 /** The result of probing one address from this host. */
@@ -92,6 +93,10 @@ export interface ClockOffset {
 /** Whether the node's report is available, directly or relayed by a peer. */
 export function isRunning(node: ObservedNode): node is NodeWithReport {
   return node.report !== null;
+}
+
+export function getElectionTimeoutMs({ report }: NodeWithReport): number {
+  return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }
 
 /** Whether the probe of a node from this host failed in one of these ways. */

@@ -282,6 +282,25 @@ describe('a cluster without a leader', () => {
     ]);
   });
 
+  it('names them after a voter that is down, which may have the entries', () => {
+    expect(problems(threeNodes({ 1: truncated, 2: truncated, 3: null }))).toMatchObject([
+      { code: 'node-down', nodes: ['node3'] },
+      { code: 'no-leader', nodes: ['node1', 'node2'] },
+    ]);
+  });
+
+  it('has lost its quorum, whatever the remaining node truncated', () => {
+    expect(problems(threeNodes({ 1: truncated, 2: null, 3: null }))).toMatchObject([{ code: 'no-quorum' }]);
+  });
+
+  it('gives a voter that has just started time to win, unless it has truncated its log too', () => {
+    const diagnoseAfterStart = (third: typeof waiting) =>
+      problems(threeNodes({ 1: truncated, 2: truncated, 3: { ...third, stats: { uptimeMs: 500 } } }));
+
+    expect(diagnoseAfterStart(waiting)).toMatchObject([{ code: 'no-leader', nodes: [], suggestions: ['raft top'] }]);
+    expect(diagnoseAfterStart(truncated)).toMatchObject([{ code: 'no-leader', nodes: ['node1', 'node2', 'node3'] }]);
+  });
+
   it('is only electing one, if the other voters are a majority', () => {
     expect(problems(threeNodes({ 1: truncated, 2: waiting, 3: waiting }))).toMatchObject([
       { code: 'no-leader', nodes: [], suggestions: ['raft top'] },

@@ -17,11 +17,13 @@ import {
 } from '../finding.ts';
 import { canReach, hasRunLongEnough } from '../links.ts';
 import {
+  getElectionTimeoutMs,
   hasKnownLeader,
   hasProbeFailure,
   isRunning,
   listMemberNodes,
   NO_RESPONSE_FAILURES,
+  type NodeWithReport,
   type Observation,
   type ObservedNode,
 } from '../observation.ts';
@@ -32,6 +34,9 @@ import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './data-integrity-rules.ts';
 
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
+
+/** Nodes that can elect a leader do so within this many election timeouts after they start. */
+const BLOCKED_ELECTION_TIMEOUTS = 12;
 
 /** A node that receives entries from the leader acknowledges them within this time. */
 const CONTACT_TIMEOUT_MS = 3_000;
@@ -216,21 +221,30 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
   return hasLostContact && hasRunLongEnough(node);
 }
 
-/** Reports an election that is in progress or may be blocked, if no earlier rule explains why there is no leader. */
-export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const { membershipSource } = observation;
-  if (hasKnownLeader(observation) || membershipSource === null || diagnosed.size > 0) return [];
-  const voters = findLargestVoterGroup(observation);
-  const abstaining = voters.filter(({ report }) => report?.status.abstainThrough !== undefined);
-  const unrestricted = voters.filter((node) => !abstaining.includes(node));
-  if (abstaining.length === 0 || isMajority(unrestricted, membershipSource.members)) {
-    const message = 'No leader: an election is in progress.';
-    return [{ code: 'no-leader', nodes: [], message, suggestions: ['raft top'] }];
-  }
+/** Reports that the connected voters are a majority, but cannot elect a leader because of truncated logs. */
+export function findBlockedElection(observation: Observation): readonly Finding[] {
+  const members = observation.membershipSource?.members;
+  if (hasKnownLeader(observation) || members === undefined) return [];
+  const voters = findLargestVoterGroup(observation).filter(isRunning);
+  const truncated = voters.filter(({ report }) => report.status.abstainThrough !== undefined);
+  const candidates = voters.filter((node) => !truncated.includes(node));
+  if (!isMajority(voters, members) || isMajority(candidates, members)) return [];
+  // One candidate that has the entries is enough. Reports lack the terms that would show this, so give it time to win.
+  const hasJustStarted = (node: NodeWithReport) =>
+    node.report.stats.uptimeMs < BLOCKED_ELECTION_TIMEOUTS * getElectionTimeoutMs(node);
+  if (candidates.length > 0 && voters.some(hasJustStarted)) return [];
   const message =
-    `No leader: ${formatNodeNames(abstaining)} truncated entries that may have been acknowledged. ` +
+    `No leader: ${formatNodeNames(truncated)} truncated entries that may have been acknowledged. ` +
     'Only a node that still has those entries can be elected.';
-  return [{ code: 'no-leader', nodes: abstaining, message, suggestions: [REPAIR_SUGGESTION] }];
+  return [{ code: 'no-leader', nodes: truncated, message, suggestions: [REPAIR_SUGGESTION] }];
+}
+
+/** Reports an election in progress, if no earlier rule explains why there is no leader. */
+export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  if (hasKnownLeader(observation) || observation.membershipSource === null || diagnosed.size > 0) return [];
+  return [
+    { code: 'no-leader', nodes: [], message: 'No leader: an election is in progress.', suggestions: ['raft top'] },
+  ];
 }
 
 /** Returns the number of unplanned leader changes in the last minute, or 0 if that is too few to be a problem. */

@@ -1,11 +1,11 @@
 // Health rules for the network between members: broken links, and round trips that are too slow.
 
 import { stripScheme } from '../../../lib/node-url.ts';
-import { DEFAULT_TIMING } from '../../../raft/timing.ts';
 import { canSurviveWithout } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
 import {
+  getElectionTimeoutMs,
   isRunning,
   listMemberNodes,
   type NodeWithReport,
@@ -129,8 +129,4 @@ function measureLink(from: NodeWithReport, to: NodeWithReport) {
   const { disk, loopDelay } = to.report.stats.latencies;
   const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
   return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, sampleCount: roundTrip?.count ?? 0 }] : [];
-}
-
-function getElectionTimeoutMs({ report }: NodeWithReport): number {
-  return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }
