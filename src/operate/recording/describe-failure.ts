@@ -54,7 +54,10 @@ export function describeNodeFailure(
   const sentence = `${subject} ${names.length > 1 ? phrase.replace(/^was /, 'were ') : phrase}${otherSideText}${durationText}.`;
   // If it is unknown when a node went down, writes may have stopped earlier than the lanes show.
   const isStartUnknown = reason === 'restarted' && failure.durationsMs.includes(0);
-  if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions, isStartUnknown)}`;
+  if (gap !== undefined) {
+    const successorNote = didSuccessorFail(failure, gap) ? ' It failed right after that.' : '';
+    return `${sentence} ${describeGapOutcome(gap, interruptions, isStartUnknown)}${successorNote}`;
+  }
   const span = { fromMs, toMs: toMs ?? recordingEndMs };
   // Spans that only touch count as overlapping: one poll may show both the end of a failure and its effect on writes.
   const isInterrupted = [...interruptions.refusedSpans, ...interruptions.unknownSpans].some(
@@ -63,6 +66,13 @@ export function describeNodeFailure(
   if (isInterrupted || isStartUnknown) return sentence;
   const isPartitioned = reason === 'cut-off' || reason === 'no-contact';
   return `${sentence} ${isPartitioned ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
+}
+
+/** Whether the next leader is one of the failed nodes, and was elected before its own outage rather than after it. */
+function didSuccessorFail({ names, durationsMs, fromMs }: NodeFailure, { nextLeader }: ServiceGap): boolean {
+  if (nextLeader === undefined) return false;
+  const outageMs = durationsMs[names.indexOf(nextLeader.name)];
+  return outageMs !== undefined && nextLeader.toMs < fromMs + outageMs;
 }
 
 /** A period has no length if only one poll saw it, and no report shows when it began. */
