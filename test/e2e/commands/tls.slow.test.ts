@@ -128,8 +128,8 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
   const directory = await temporaryDirectory();
   onTestFinished(() => directory.remove());
   const tls = join(directory.path, 'tls');
-  for (const args of [['init'], ['issue', '--node', '7', '--ca', tls]])
-    expect((await raft(['tls', ...args, ...(args.length === 1 ? [tls] : [])])).code).toBe(0);
+  expect((await raft(['tls', 'init', tls])).stdout).toContain('Keep ca.key secret.');
+  expect((await raft(['tls', 'issue', '--node', '7', '--ca', tls])).code).toBe(0);
   const { host } = new URL(await unusedUrl());
   const run = async (name: string, ...flags: readonly string[]) => {
     const node = ['node', 'run', '--id', '7', '--data-dir', join(directory.path, name), '--peers', `7=${host}`];
