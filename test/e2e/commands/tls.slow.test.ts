@@ -128,7 +128,10 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
   const directory = await temporaryDirectory();
   onTestFinished(() => directory.remove());
   const tls = join(directory.path, 'tls');
-  expect((await raft(['tls', 'init', tls])).stdout).toContain('Keep ca.key secret.');
+  expect(await raft(['tls', 'init', tls])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('Keep ca.key secret.'),
+  });
   expect((await raft(['tls', 'issue', '--node', '7', '--ca', tls])).code).toBe(0);
   const { host } = new URL(await unusedUrl());
   const run = async (name: string, ...flags: readonly string[]) => {
