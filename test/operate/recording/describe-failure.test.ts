@@ -30,7 +30,7 @@ it('says that a node which failed with the leader took over before it failed', (
   );
 });
 
-it('does not say so of a node that took over after its outage, or that failed separately', () => {
+it('reports a plain takeover if the node was elected after its outage, or failed separately', () => {
   expect(describeTakeover('node4', 4_500, 4_600)).toMatch(/node4 took over after 3\.5 s\.$/);
   expect(describeTakeover('node1', 1_050, 1_100)).toMatch(/node1 took over immediately\.$/);
 });
