@@ -301,6 +301,15 @@ describe('a cluster without a leader', () => {
     expect(diagnoseAfterStart(truncated)).toMatchObject([{ code: 'no-leader', nodes: ['node1', 'node2', 'node3'] }]);
   });
 
+  it.each([
+    { uptimeMs: 500, electionTimeoutMs: 250 },
+    { uptimeMs: 10_000, electionTimeoutMs: 5_000 },
+  ])('gives a truncated node time to vote, $uptimeMs ms after its start', (stats) => {
+    expect(problems(threeNodes({ 1: truncated, 2: { ...truncated, stats }, 3: waiting }))).toMatchObject([
+      { code: 'no-leader', nodes: [], suggestions: ['raft top'] },
+    ]);
+  });
+
   it('is only electing one, if the other voters are a majority', () => {
     expect(problems(threeNodes({ 1: truncated, 2: waiting, 3: waiting }))).toMatchObject([
       { code: 'no-leader', nodes: [], suggestions: ['raft top'] },
