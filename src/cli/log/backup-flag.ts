@@ -1,6 +1,5 @@
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
-import { detectStateFormat, throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
@@ -21,6 +20,7 @@ export const backupFlag = {
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
   if (location.segments[0].format?.system !== 'etcd') throw createUsageError('--backup works only with etcd.');
+  const { detectStateFormat, throwIfUnrecognizable } = await import('../../inspect/source/foreign/state-file.ts');
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);

@@ -5,9 +5,8 @@ import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
-import { throwIfUnrecognizable } from '../../inspect/source/foreign/state-file.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
-import { locateAnyLog } from '../../inspect/source/locate-any.ts';
+import { isCertainlyNative, locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
 import { suggestRestore } from '../../inspect/source/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
@@ -53,10 +52,21 @@ export async function findLog(
 ): Promise<ResolvedLog> {
   const path = name === STDIO_PATH ? name : await resolveLogPath(name, clusterDir);
   const readablePath = await getReadablePath(path);
-  await throwIfUnrecognizable(readablePath, name);
+  if (!(await isCertainlyNative(readablePath)))
+    await (await import('../../inspect/source/foreign/state-file.ts')).throwIfUnrecognizable(readablePath, name);
   if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
   const location = await locateLogOrExplain(path, clusterDir);
   return { location, writerStatus: await detectWriterStatus(location, note) };
+}
+
+/** Finds the revisions in a database or backup of etcd, which are read as a log. Undefined for anything else. */
+export async function findEtcdDatabase(name: string): Promise<ResolvedLog | undefined> {
+  const path = await getReadablePath(name);
+  if (!existsSync(path) || (await isCertainlyNative(path))) return undefined;
+  const { detectStateFormat } = await import('../../inspect/source/foreign/state-file.ts');
+  if ((await detectStateFormat(path))?.system !== 'etcd') return undefined;
+  const { locateRevisions } = await import('../../inspect/source/foreign/etcd-past.ts');
+  return { location: locateRevisions(path, name), writerStatus: 'none' };
 }
 
 /** A pipe can be read only once, and unpacking is slow. */

@@ -1,13 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { isBesideMismatchedDatabase, isRevisionLog, locateRevisions } from '../../inspect/source/foreign/etcd-past.ts';
-import { detectStateFormat } from '../../inspect/source/foreign/state-file.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
+import { isRevisionLog, type LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { BaseCommand } from '../base-command.ts';
 import { addBackups } from './backup-flag.ts';
-import { findLog, getReadablePath, type ResolvedLog } from './find-log.ts';
+import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {
@@ -47,17 +45,18 @@ export abstract class LogCommand extends BaseCommand {
     name: string,
     flags: { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
   ): Promise<ResolvedLog> {
-    const path = await getReadablePath(name);
-    const isDatabase = (await detectStateFormat(path))?.system === 'etcd';
-    const log: ResolvedLog = isDatabase
-      ? { location: locateRevisions(path, name), writerStatus: 'none' }
-      : await this.requireLog(name, flags.dir);
+    const log = (await findEtcdDatabase(name)) ?? (await this.requireLog(name, flags.dir));
+    if (log.location.segments[0].format?.system === 'etcd') await this.#warnIfDatabaseMismatches(log.location, name);
+    return { ...log, location: await addBackups(log.location, flags.backup) };
+  }
+
+  async #warnIfDatabaseMismatches(location: LogLocation, name: string): Promise<void> {
+    const { isBesideMismatchedDatabase } = await import('../../inspect/source/foreign/etcd-past.ts');
     // The command may not need the database, so an unreadable one must not stop it here.
-    if (await isBesideMismatchedDatabase(log.location).catch(() => false))
+    if (await isBesideMismatchedDatabase(location).catch(() => false))
       this.note(
         `The log and the database in ${name} are from different clusters, or from before and after a restore, so this may mix their keys. See raft log verify ${quoteShellArg(name)}.`,
       );
-    return { ...log, location: await addBackups(log.location, flags.backup) };
   }
 
   /** Warns if the output reflects etcd's entries up to `lastIndex`, although a recovery might drop some of them. */

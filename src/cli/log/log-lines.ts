@@ -2,8 +2,8 @@
 
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
-import type { IndexName } from '../../inspect/source/foreign/etcd-past.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
+import type { IndexName } from '../../inspect/source/locate.ts';
 import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { readLogIdentity } from '../../inspect/source/node-identity.ts';
-import { RANDOM_ID_MIN } from '../../operate/local/cluster-file.ts';
+import { RANDOM_ID_MIN } from '../../operate/local/cluster-format.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { parseClusterFlags } from '../cluster/cluster-flags.ts';
 import { findLocalCluster } from './find-log.ts';

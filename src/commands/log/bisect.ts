@@ -21,7 +21,7 @@ import {
 } from '../../inspect/replay/bisect.ts';
 import { bisectLargeLog, isLargeEtcd } from '../../inspect/replay/bisect-large.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
-import { getIndexName, type IndexName } from '../../inspect/source/foreign/etcd-past.ts';
+import { getIndexName, type IndexName } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { RaftError } from '../../lib/errors.ts';

@@ -24,9 +24,7 @@ import {
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { startReplay } from '../../inspect/replay/replay.ts';
-import { getIndexName } from '../../inspect/source/foreign/etcd-past.ts';
-import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
+import { getIndexName, type LogLocation } from '../../inspect/source/locate.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -90,7 +88,8 @@ on a live node, where a write in progress does not count as damage.`;
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
     }
     await loadMemberNames(location, this.#members);
-    if (!this.jsonEnabled()) await loadServerNames(location, this.#members);
+    if (!this.jsonEnabled() && location.segments[0].format !== undefined)
+      await (await import('../../inspect/source/foreign/server-names.ts')).loadServerNames(location, this.#members);
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {

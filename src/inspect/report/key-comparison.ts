@@ -9,7 +9,6 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { KeyState } from '../replay/key-state.ts';
 import { throwIfDifferentPrograms } from '../source/cluster-id.ts';
 import { createLogSource } from '../source/create-source.ts';
-import { isRevisionLog } from '../source/foreign/etcd-past.ts';
 import { readStateAt } from '../source/foreign/past-state.ts';
 import {
   detectStateFormat,
@@ -17,7 +16,7 @@ import {
   readStateFileKeys,
   throwIfUnrecognizable,
 } from '../source/foreign/state-file.ts';
-import type { LogLocation } from '../source/locate.ts';
+import { isRevisionLog, type LogLocation } from '../source/locate.ts';
 import { ETCD_DATABASE_PATH } from '../systems/etcd/member-files.ts';
 import type { KeySource } from './key-diff.ts';
 import { createDatabaseSource, createReplaySource, type DatabaseFile, openDatabaseFile } from './key-sources.ts';

@@ -1,102 +1,25 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { maxBigInt } from '../../lib/math.ts';
-import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
-import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
-import type { ForeignFormat, LogFileLayout, MissingLogCase } from '../systems/log-format.ts';
-import { createServerFiles, listDirectory } from './foreign/server-files.ts';
-import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
+import { join } from 'node:path';
+import { decodeFrame } from '../../logfmt/frame.ts';
+import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
+import { type LogLocation, locateLog } from './locate.ts';
 import { readBytes } from './log-file.ts';
-import { readFileSize } from './progress.ts';
 
-/** Locates a foreign log (etcd, Consul, Nomad, Vault) at `path`, or else a native one with `locateLog`. */
+/** Enough for the first entry of most logs. A longer entry only means that the file takes the slow path. */
+const FIRST_FRAME_BYTES_MAX = 16 * 1024;
+
+/** Locates a native log or a foreign one (etcd, Consul, Nomad, Vault). */
 export async function locateAnyLog(path: string): Promise<LogLocation> {
-  for (const format of FOREIGN_FORMATS) {
-    const location =
-      format.layout === undefined
-        ? await locateSingleFileLog(path, format)
-        : await locateSegmentedLog(path, format, format.layout);
-    if (location !== undefined) return location;
-  }
-  // An empty log file counts as a missing log. The server's data directory is `../..` from the file.
-  if (FOREIGN_FORMATS.some(({ fileName }) => fileName === basename(path)) && (await readFileSize(path)) === 0)
-    await throwIfServerLacksLog(join(path, '../..'));
-  return await locateLog(path).catch(async (error: unknown) => {
-    await throwIfServerLacksLog(path);
-    if (existsSync(join(path, 'client/state.db')) && !existsSync(join(path, 'server')))
-      throw new RaftError('no-such-file', `${path} is the data directory of a Nomad client, which has no Raft log.`, {
-        suggestions: ['Pass the data directory of a Nomad server.'],
-      });
-    throw error;
-  });
+  if (await isCertainlyNative(path)) return await locateLog(path);
+  return await (await import('./foreign/detect-log.ts')).detectLog(path);
 }
 
-/** Recognizes the system of a data directory that has no log. */
-export function findMissingLogCase(path: string): MissingLogCase | undefined {
-  return MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
-}
-
-/** Called when `path` has no log. Throws, with recovery advice, if `path` looks like a foreign data directory. */
-async function throwIfServerLacksLog(path: string): Promise<void> {
-  const missingLogCase = findMissingLogCase(path);
-  if (missingLogCase === undefined) return;
-  const { file, isSafeToStart, suggestRecovery } = missingLogCase;
-  const [code, message] = isSafeToStart
-    ? (['no-such-file', `The server in ${path} has no log.`] as const)
-    : (['damaged', `${path} has ${file}, but no log.`] as const);
-  const suggestions = await suggestRecovery(createServerFiles(join(path, dirname(file))));
-  throw new RaftError(code, message, { suggestions });
-}
-
-async function locateSingleFileLog(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
-  for (const relativePath of format.logPaths) {
-    const file = join(path, relativePath);
-    const head = await readFileHead(file);
-    // A non-empty file with the name of a log is accepted even if its start is damaged.
-    const hasLogName = head.length > 0 && basename(file) === format.fileName;
-    if (!format.matchesFileHeader(head) && !hasLogName) continue;
-    const segment = { path: file, name: basename(file), firstIndex: undefined, format };
-    return { kind: 'file', path, segments: [segment], end: 'last' };
-  }
-  return undefined;
-}
-
-/** Locates a log that is stored in several segment files. `path` may also name just one of them. */
-async function locateSegmentedLog(
-  path: string,
-  format: ForeignFormat,
-  layout: LogFileLayout,
-): Promise<LogLocation | undefined> {
-  const toSegment = (filePath: string): SegmentFile => {
-    const name = basename(filePath);
-    return { path: filePath, name, firstIndex: layout.parseFirstIndex(name), format };
-  };
-  const listSegmentFiles = async (directory: string) =>
-    (await listDirectory(directory))
-      .filter((name) => layout.parseFirstIndex(name) !== undefined)
-      .sort()
-      .map((name) => toSegment(join(directory, name)));
-  for (const relativePath of format.logPaths) {
-    const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
-    if (first === undefined) continue;
-    const snapshots = await listDirectory(join(path, relativePath, layout.snapshotDirectory)).catch(() => []);
-    const snapshotIndex = snapshots.map((name) => layout.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
-    return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
-  }
-  const givenSegment = toSegment(path);
-  if (givenSegment.firstIndex === undefined && !format.matchesFileHeader(await readFileHead(path))) return undefined;
-  const siblings = givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
-  const hasLaterSegment = siblings.some(({ name }) => name > givenSegment.name);
-  return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };
-}
-
-/** Returns no bytes on any error except `not-permitted`: an inaccessible log must not be reported as missing. */
-async function readFileHead(path: string): Promise<Uint8Array> {
-  try {
-    return await readBytes(path, 0, BOLT_HEAD_BYTES);
-  } catch (error) {
-    if (toRaftError(error).code === 'not-permitted') throw error;
-    return new Uint8Array(0);
-  }
+/**
+ * Whether `path` is the data directory of a node, or a `.log` file whose first frame is intact. Callers check this
+ * first, so that they need not load the readers of foreign logs, which are a quarter of a log command's code.
+ */
+export async function isCertainlyNative(path: string): Promise<boolean> {
+  if ([NODE_FILE, LOG_DIRECTORY].every((name) => existsSync(join(path, name)))) return true;
+  const head = path.endsWith('.log') ? await readBytes(path, 0, FIRST_FRAME_BYTES_MAX).catch(() => {}) : undefined;
+  return head !== undefined && decodeFrame(head).type === 'frame';
 }

@@ -33,6 +33,17 @@ export interface LogLocation {
   readonly backups?: readonly { readonly path: string; readonly name: string }[];
 }
 
+export function isRevisionLog({ segments }: LogLocation): boolean {
+  return segments[0].format?.hasRevisions === true;
+}
+
+/** What the entries of a log are numbered by. Revisions have no term. */
+export type IndexName = 'index' | 'revision';
+
+export function getIndexName(location: LogLocation): IndexName {
+  return isRevisionLog(location) ? 'revision' : 'index';
+}
+
 /** The subdirectory of a data directory that contains the segments. */
 export const LOG_DIRECTORY_NAME = 'log';
 

@@ -1,7 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createLogSource } from './create-source.ts';
-import { checkStateFile, readStateFileKeys } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
 import { verifyLoneSnapshot } from './snapshot-file.ts';
 
@@ -27,6 +26,7 @@ export function suggestRestore(path: string): string {
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
+  const { checkStateFile, readStateFileKeys } = await import('./foreign/state-file.ts');
   // `() => false`: no key needs its full value, because this only tests whether the file is readable.
   const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
   const quotedPath = quoteShellArg(path);

@@ -19,6 +19,7 @@ import {
   decodeClusterFile,
   encodeClusterFile,
   getNodePaths,
+  RANDOM_ID_MIN,
 } from './cluster-format.ts';
 import { ensureClusterCredentials } from './cluster-tls.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
@@ -124,9 +125,6 @@ export function selectNodes(cluster: Cluster, names: readonly string[]): readonl
   });
   return [...new Set(selected)];
 }
-
-/** Generated ids are at least this large. A double cannot hold them, so tools that round ids fail visibly. */
-export const RANDOM_ID_MIN: bigint = 1n << 63n;
 
 export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | RANDOM_ID_MIN).toString();

@@ -12,6 +12,9 @@ import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
 
+/** Generated ids are at least this large. A double cannot hold them, so tools that round ids fail visibly. */
+export const RANDOM_ID_MIN: bigint = 1n << 63n;
+
 /** A cluster that `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths. */
 export interface Cluster {
   readonly dir: string;

@@ -26,8 +26,7 @@ import type { Indexer } from '../../../src/inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../src/inspect/browse/search.ts';
 import type { Selection, SelectionLabel } from '../../../src/inspect/entry/selection.ts';
 import { createLogSource } from '../../../src/inspect/source/create-source.ts';
-import { getIndexName } from '../../../src/inspect/source/foreign/etcd-past.ts';
-import { type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
+import { getIndexName, type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { keysFrom } from './keys-from.ts';
 

@@ -5,7 +5,7 @@ import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '..
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { MemberHistory } from '../../../inspect/entry/members.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
-import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
+import type { IndexName } from '../../../inspect/source/locate.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';

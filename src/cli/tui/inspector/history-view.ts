@@ -3,7 +3,7 @@
 import { formatTextPreview, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
-import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
+import type { IndexName } from '../../../inspect/source/locate.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';

@@ -3,7 +3,7 @@
 
 import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
-import type { IndexName } from '../../../inspect/source/foreign/etcd-past.ts';
+import type { IndexName } from '../../../inspect/source/locate.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { PANEL_FRAME } from '../screen/line.ts';

@@ -8,9 +8,7 @@ import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { prioritize, throttleBackgroundRuns } from '../../../inspect/replay/background-run.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
-import { getIndexName } from '../../../inspect/source/foreign/etcd-past.ts';
-import { loadServerNames } from '../../../inspect/source/foreign/server-names.ts';
-import type { LogLocation } from '../../../inspect/source/locate.ts';
+import { getIndexName, type LogLocation } from '../../../inspect/source/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
@@ -134,6 +132,7 @@ class Inspector {
       await this.#handleEvent(event);
       if (!areNamesPending || this.#state.progress !== undefined) return;
       areNamesPending = false;
+      const { loadServerNames } = await import('../../../inspect/source/foreign/server-names.ts');
       await loadServerNames(this.#request.location, this.#indexer.rows.members, signal);
       this.#isContentStale = true;
       if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });

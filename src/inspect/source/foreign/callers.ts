@@ -1,7 +1,6 @@
 import { dirname } from 'node:path';
 import { addCaller } from '../../systems/foreign-entry.ts';
-import { NomadTokens } from '../../systems/hashicorp/nomad/tokens.ts';
-import { HashicorpReplay } from '../../systems/hashicorp/program-replay.ts';
+import type { NomadTokens } from '../../systems/hashicorp/nomad/tokens.ts';
 import { type ForeignReader, findFact } from '../../systems/log-format.ts';
 import type { SegmentFile } from '../locate.ts';
 import type { LogItem } from '../log-file.ts';
@@ -11,11 +10,13 @@ import { createServerFiles } from './server-files.ts';
 export type CallerNamer = (items: readonly LogItem[]) => Promise<readonly LogItem[]>;
 
 export function createCallerNamer(reader: ForeignReader, segment: SegmentFile): CallerNamer {
-  const tokens = new NomadTokens();
+  let loadedTokens: NomadTokens | undefined;
   let nextIndex = 1n;
   let hasReadSnapshots = false;
   return async (items) => {
     if (items.length === 0 || findFact(reader.facts, 'program') !== 'Nomad') return items;
+    loadedTokens ??= new (await import('../../systems/hashicorp/nomad/tokens.ts')).NomadTokens();
+    const tokens = loadedTokens;
     const namedItems = [...items];
     for (const [position, item] of items.entries()) {
       if (item.type !== 'entry') continue;
@@ -35,6 +36,7 @@ export function createCallerNamer(reader: ForeignReader, segment: SegmentFile): 
 }
 
 async function readSnapshotTokens({ path, format }: SegmentFile, tokens: NomadTokens): Promise<void> {
+  const { HashicorpReplay } = await import('../../systems/hashicorp/program-replay.ts');
   for (const savedState of (await format?.listSavedStates(createServerFiles(dirname(path)))) ?? []) {
     const replay = (await savedState.read(() => false))?.replay;
     if (replay instanceof HashicorpReplay) for (const token of replay.tokens.current.values()) tokens.add(token);

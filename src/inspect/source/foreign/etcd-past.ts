@@ -12,7 +12,7 @@ import { ETCD_DATABASE_PATH, hasMismatchedDatabase } from '../../systems/etcd/me
 import { type PastMoment, readSavedKeys, readWhileUnchanged } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
-import type { LogLocation } from '../locate.ts';
+import { isRevisionLog, type LogLocation } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { readForeignBatches } from './read.ts';
 import { createServerFiles, runFileParser } from './server-files.ts';
@@ -50,17 +50,6 @@ const ANCHOR_ATTEMPTS_MAX = 3;
 export function locateRevisions(path: string, name: string): LogLocation {
   const segment = { path, name: basename(name), firstIndex: undefined, format: ETCD_REVISIONS_FORMAT };
   return { kind: 'file', path: name, segments: [segment], end: 'last' };
-}
-
-export function isRevisionLog({ segments }: LogLocation): boolean {
-  return segments[0].format === ETCD_REVISIONS_FORMAT;
-}
-
-/** What the entries of a log are numbered by. Revisions have no term. */
-export type IndexName = 'index' | 'revision';
-
-export function getIndexName(location: LogLocation): IndexName {
-  return isRevisionLog(location) ? 'revision' : 'index';
 }
 
 /** Returns 0 if there is no database of etcd. Call it before reading the log, which a running etcd writes first. */

@@ -6,8 +6,8 @@ import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
 import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
 import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
 import { createLogSource } from '../create-source.ts';
-import type { LogLocation } from '../locate.ts';
-import { EtcdPast, isRevisionLog, type PastFile, readPastKeys } from './etcd-past.ts';
+import { isRevisionLog, type LogLocation } from '../locate.ts';
+import { EtcdPast, type PastFile, readPastKeys } from './etcd-past.ts';
 import { ASK_FOR_ONE_KEY, findLastEntryByTime, openStateReplay, UnknownStateError } from './state-replay.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {

@@ -13,18 +13,18 @@ import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../lo
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import type { ReadOptions } from '../read-log.ts';
 import { toPositionJson, toProblemJson, type VerifyOptions, type VerifyProblem, type VerifyReport } from '../verify.ts';
-import { openChangeReplay } from './change-replay.ts';
-import { measureLogAndDatabase } from './disk-usage.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
 import { readLogTimes } from './log-times.ts';
 import { readForeignBatches } from './read.ts';
 import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
-import { openStateReplay } from './state-replay.ts';
 import { ForeignTailer } from './tail.ts';
 
-/** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */
+/**
+ * The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. Every log command loads this file, so
+ * it imports the code of those systems only on demand.
+ */
 export class ForeignSource implements LogSource {
   readonly #location: LogLocation;
   readonly #format: ForeignFormat;
@@ -51,8 +51,9 @@ export class ForeignSource implements LogSource {
     return this.#format.createWritesExtractor(await this.#readSnapshotMembers());
   }
 
-  measureDiskUsage(onProgress?: OnProgress, options?: PrefixOptions): Promise<DiskUsageReport | undefined> {
-    return measureLogAndDatabase(this.#location, onProgress, options);
+  async measureDiskUsage(onProgress?: OnProgress, options?: PrefixOptions): Promise<DiskUsageReport | undefined> {
+    const { measureLogAndDatabase } = await import('./disk-usage.ts');
+    return await measureLogAndDatabase(this.#location, onProgress, options);
   }
 
   async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifyOutcome> {
@@ -88,8 +89,8 @@ export class ForeignSource implements LogSource {
 
   async replay(request: ReplayRequest): Promise<LogReplay> {
     return request.goal === 'state'
-      ? await openStateReplay(this.#location, this.#format, request)
-      : openChangeReplay(this.#location, this.#format, request);
+      ? await (await import('./state-replay.ts')).openStateReplay(this.#location, this.#format, request)
+      : (await import('./change-replay.ts')).openChangeReplay(this.#location, this.#format, request);
   }
 
   async estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined> {

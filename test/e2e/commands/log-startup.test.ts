@@ -1,0 +1,53 @@
+// Each module that a command loads delays its first output. These tests check what is loaded; `bench` checks the time.
+
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { segmentName } from '../../inspect/temp-dir.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
+
+const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const NATIVE_LOG = join(FIXTURES, 'seed-log/mixed.log');
+const ETCD_LOG = join(FIXTURES, 'etcd/member-1/wal/0000000000000000-0000000000000000.wal');
+
+/** Runs `raft log inspect`. Returns its output, and the source files of other systems' readers that it loaded. */
+async function inspect(log: string, cwd = temporaryDirectory()) {
+  const coverage = temporaryDirectory();
+  const { code, stdout } = await raft(['log', 'inspect', log], { cwd, env: { NODE_V8_COVERAGE: coverage } });
+  expect(code).toBe(0);
+  const scripts: { url: string }[] = readdirSync(coverage).flatMap(
+    (name) => JSON.parse(readFileSync(join(coverage, name), 'utf8')).result,
+  );
+  // The bundler begins each source file with its path, as a comment.
+  const readers = scripts
+    .filter(({ url }) => url.startsWith('file:') && url.endsWith('.js'))
+    .flatMap(
+      ({ url }) => readFileSync(fileURLToPath(url), 'utf8').match(/^\/\/ src\/inspect\/systems\/\w+\/.*/gm) ?? [],
+    );
+  return { stdout, readers };
+}
+
+it("loads no reader of another system for a native log file or a node's name", async () => {
+  const cwd = temporaryDirectory();
+  await createCluster(join(cwd, 'raft-data'), { machine: 'kv', ports: [7600] });
+  mkdirSync(join(cwd, 'raft-data/node1/log'), { recursive: true });
+  writeFileSync(join(cwd, 'raft-data/node1/node.json'), '{}');
+  cpSync(NATIVE_LOG, join(cwd, 'raft-data/node1', segmentName(1)));
+
+  const results = await Promise.all([inspect(NATIVE_LOG), inspect('node1', cwd)]);
+
+  expect(results.map(({ readers }) => readers)).toEqual([[], []]);
+});
+
+it("still recognizes etcd's log by its content if it is named like a native one", async () => {
+  const renamed = join(temporaryDirectory(), 'etcd.log');
+  cpSync(ETCD_LOG, renamed);
+
+  const [original, copy] = await Promise.all([inspect(ETCD_LOG), inspect(renamed)]);
+
+  expect(copy.readers).toContain('// src/inspect/systems/etcd/wal-reader.ts');
+  expect(copy.stdout).toBe(original.stdout);
+});
