@@ -53,7 +53,10 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
     );
     // The backup must keep running even if standard output is closed or full.
     this.continueWithoutOutput();
-    await runBackup(await findCluster(flags), {
+    const cluster = await findCluster(flags);
+    if (!flags.once && process.stderr.isTTY)
+      this.note('The backup runs until you press Ctrl-C. To exit when it has caught up, add --once.');
+    await runBackup(cluster, {
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,

@@ -1,6 +1,7 @@
 import { readdirSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft } from './runner.ts';
 
@@ -113,4 +114,19 @@ it('a node may stop only if the others are a majority, and a cluster restarts in
     stdout: expect.stringMatching(/^node3 was restarted/),
   });
   expect((await cluster.pids()).filter((pid) => !before.includes(pid))).toHaveLength(3);
+});
+
+it('says in a terminal that it runs until Ctrl-C', async () => {
+  await using cluster = await TestCluster.up(1);
+  const terminal = new PtyTerminal(['backup', `${cluster.dir}-backup`, '--dir', cluster.dir], {
+    columns: 120,
+    rows: 24,
+  });
+  try {
+    await terminal.shows(/runs until you press Ctrl-C.*Copying new entries/s);
+    terminal.type('\x03');
+    await terminal.shows(/The backup ends at index/);
+  } finally {
+    terminal.close();
+  }
 });
