@@ -5,20 +5,18 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import { createNoChangeError, explainSwappedArguments } from '../../cli/log/blame-errors.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
-import { readKeyHistory, suggestKeyLookup } from '../../inspect/replay/blame.ts';
+import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readAuditLog } from '../../inspect/source/foreign/audit-log.ts';
-import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { KeyAudit } from '../../inspect/systems/etcd/kubernetes/key-audit.ts';
-import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
@@ -59,7 +57,9 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
     let hasFoundChange = false;
     const command = `raft log blame ${quoteShellArg(key)}`;
     const logName = await chooseLog(args.log, { command, flags, note: this.note, codeIfMissing: 'no-such-file' });
-    const { location, writerStatus } = await this.requirePast(logName, flags);
+    const { location, writerStatus } = await this.requirePast(logName, flags).catch((error: unknown) => {
+      throw explainSwappedArguments(error, key, logName);
+    });
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
@@ -124,20 +124,4 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
     }
     return audit;
   }
-}
-
-async function createNoChangeError(location: LogLocation, logName: string, key: string): Promise<RaftError> {
-  const source = createLogSource(location);
-  // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
-  const state =
-    source.system === 'etcd' ? await readStateAt(location, { needsValue: () => false }).catch(() => {}) : undefined;
-  for (const item of state?.items ?? []) {
-    if (item.key !== key) continue;
-    const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
-    const suggestion = `raft log state ${quoteShellArg(logName)} --value ${quoteShellArg(key)}`;
-    return new RaftError('answered-no', message, { suggestions: [suggestion] });
-  }
-  return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, {
-    suggestions: suggestKeyLookup((await source.identifyOrigin()).program, logName),
-  });
 }

@@ -43,3 +43,14 @@ it('refuses a file that is not an audit log', async () => {
   expect(code).toBe(2);
   expect(stderr).toContain('is not a Kubernetes audit log');
 });
+
+it("answers kubectl's name of an object with the command for its key", async () => {
+  const log = join(import.meta.dirname, '../../fixtures/etcd/kubernetes');
+  const run = (key: string) => raft(['log', 'blame', key, log]);
+  const [found, missing, fullKey] = await Promise.all([run('po/web-0'), run('pod/web-9'), run('/registry/pods/a/b')]);
+
+  expect([found.code, missing.code, fullKey.code]).toEqual([3, 3, 3]);
+  expect(found.stderr).toContain('raft log blame /registry/pods/default/web-0 ');
+  expect(missing.stderr).toContain('use its full key');
+  expect(fullKey.stderr).not.toContain('use its full key');
+});

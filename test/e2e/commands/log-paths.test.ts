@@ -226,3 +226,15 @@ it('salvage finds a local node by name, and says that it is not etcd', async () 
 
   expect(result).toMatchObject({ code: 78, stderr: expect.stringContaining('node1 is not etcd data.') });
 });
+
+it('blame suggests the right order if the log is typed before the key', async () => {
+  const cwd = await createLogs();
+  const [swapped, wrong] = await Promise.all([
+    raft(['log', 'blame', 'copy.log', 'a'], { cwd }),
+    raft(['log', 'blame', 'a', 'other.log'], { cwd }),
+  ]);
+
+  expect([swapped.code, wrong.code]).toEqual([66, 66]);
+  expect(swapped.stderr).toContain('raft log blame a copy.log   # the key comes first');
+  expect(wrong.stderr).not.toContain('the key comes first');
+});
