@@ -113,7 +113,7 @@ function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state:
   const isSnapshotMissing = (first?.index ?? 0n) > (state.index ?? 0n) + 1n;
   if (program === 'Vault' || (!isSnapshotMissing && [...state.reports.values()].every(({ ok }) => ok))) return [];
   return [
-    `If ${program} is still running here, do not stop it: it has its data in memory. Save a backup now, then verify again:`,
+    `If ${program} is still running here, do not stop it: its data is in memory. Save a backup now, then verify again:`,
     `  ${COMMANDS_BY_PROGRAM[program].snapshotCommand} save backup-$(date +%s).snap`,
   ];
 }
