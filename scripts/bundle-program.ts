@@ -2,8 +2,15 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname, join, relative } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { fasterInk } from './bundle-ink.ts';
+import { mergeChunks } from './merge-chunks.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
+
+/** The entry points whose chunks are merged: the common commands, and one for each kind of the others. */
+const ANCHORS = [
+  'cli/main',
+  ...['status', 'top', 'kv/get', 'node/run', 'cluster/logs', 'log/inspect', 'log/verify'].map((id) => `commands/${id}`),
+];
 
 /**
  * Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
@@ -50,10 +57,16 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     logLevel: 'warning',
     plugins: [fileCompletion, plainSorting, fasterInk, ...plugins],
   });
-  for (const { path, text } of outputFiles) {
-    const code = dropRedundantImports(text, relative(ROOT, path), metafile);
+  const files = new Map(
+    outputFiles.map(({ path, text }) => {
+      const code = dropRedundantImports(text, relative(ROOT, path), metafile);
+      return [path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code];
+    }),
+  );
+  const anchors = ANCHORS.map((name) => join(outdir, `${name}.js`));
+  for (const [path, code] of await mergeChunks(files, anchors, join(outdir, 'index.js'))) {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code);
+    writeFileSync(path, code);
   }
   // For each import, Node searches upward for the module type. Finding it beside the chunks speeds up every start.
   writeFileSync(join(outdir, 'chunks/package.json'), '{ "type": "module" }\n');

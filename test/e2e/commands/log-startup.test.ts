@@ -13,7 +13,10 @@ const FIXTURES = join(import.meta.dirname, '../../fixtures');
 const NATIVE_LOG = join(FIXTURES, 'seed-log/mixed.log');
 const ETCD_LOG = join(FIXTURES, 'etcd/member-1/wal/0000000000000000-0000000000000000.wal');
 
-/** Runs `raft log inspect`. Returns its output, and the source files of other systems' readers that it loaded. */
+/** Classes from the code for etcd and HashiCorp. The bundle keeps their names. */
+const READER_CLASSES = ['EtcdEffectReplay', 'BoltReader', 'HashicorpReplay', 'NomadTokens'];
+
+/** Runs `raft log inspect`. Returns its output, and those of `READER_CLASSES` that it loaded. */
 async function inspect(log: string, cwd = temporaryDirectory()) {
   const coverage = temporaryDirectory();
   const { code, stdout } = await raft(['log', 'inspect', log], { cwd, env: { NODE_V8_COVERAGE: coverage } });
@@ -21,12 +24,11 @@ async function inspect(log: string, cwd = temporaryDirectory()) {
   const scripts: { url: string }[] = readdirSync(coverage).flatMap(
     (name) => JSON.parse(readFileSync(join(coverage, name), 'utf8')).result,
   );
-  // The bundler begins each source file with its path, as a comment.
-  const readers = scripts
+  const loadedCode = scripts
     .filter(({ url }) => url.startsWith('file:') && url.endsWith('.js'))
-    .flatMap(
-      ({ url }) => readFileSync(fileURLToPath(url), 'utf8').match(/^\/\/ src\/inspect\/systems\/\w+\/.*/gm) ?? [],
-    );
+    .map(({ url }) => readFileSync(fileURLToPath(url), 'utf8'))
+    .join('\n');
+  const readers = READER_CLASSES.filter((name) => loadedCode.includes(`${name} = class`));
   return { stdout, readers };
 }
 
@@ -48,6 +50,6 @@ it("still recognizes etcd's log by its content if it is named like a native one"
 
   const [original, copy] = await Promise.all([inspect(ETCD_LOG), inspect(renamed)]);
 
-  expect(copy.readers).toContain('// src/inspect/systems/etcd/wal-reader.ts');
+  expect(copy.readers).toEqual(READER_CLASSES);
   expect(copy.stdout).toBe(original.stdout);
 });
