@@ -137,7 +137,8 @@ async function findSavedState(
     const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
       return { saved, skippedIndexes };
-    if (index !== undefined) skippedIndexes.push(index);
+    // An unreadable state must not be offered as a later starting point.
+    if (index !== undefined && (isAfterTarget || saved !== undefined)) skippedIndexes.push(index);
   }
   return { skippedIndexes };
 }

@@ -1,4 +1,4 @@
-import { cp, readFile, rm } from 'node:fs/promises';
+import { cp, readdir, readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SecretMasker } from '../../../../src/inspect/entry/secrets.ts';
@@ -72,6 +72,19 @@ describe('the keys of Consul', () => {
     expect(await stateAt(90n)).toBe(79);
     expect(await stateAt(40n)).toBe(30);
     await expect(stateAt(70n)).rejects.toThrow('so the state is only known from index 84 on');
+  });
+
+  it('are not said to be known from a snapshot that is damaged', async () => {
+    await using dir = await TempDir.make();
+    await cp(join(FIXTURES, 'consul'), dir.path, { recursive: true });
+    const snapshots = join(dir.path, 'raft/snapshots');
+    const newest = (await readdir(snapshots)).find((name) => name.includes('-84-')) ?? '';
+    await truncate(join(snapshots, newest, 'state.bin'), 500);
+
+    await expect(readKeyState(await sourceIn(dir.path), { at: 101n, needsValue: all })).rejects.toMatchObject({
+      message: expect.stringContaining('there is no complete state next to it'),
+      suggestions: [expect.stringContaining('raft log verify')],
+    });
   });
 });
 
