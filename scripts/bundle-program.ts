@@ -6,7 +6,7 @@ import { mergeChunks } from './merge-chunks.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
 
-/** The entry points whose chunks are merged: the common commands, and one for each kind of the others. */
+/** The entry points whose chunks are merged. Most other commands need nearly the same code as one of these. */
 const ANCHORS = [
   'cli/main',
   ...['status', 'top', 'kv/get', 'node/run', 'cluster/logs', 'log/inspect', 'log/verify'].map((id) => `commands/${id}`),

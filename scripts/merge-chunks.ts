@@ -1,6 +1,7 @@
 // esbuild makes one chunk for each set of entry points that share code, so a command imports up to a hundred chunks, most
 // of them tiny. Node takes longer to find and link them than to compile them.
 
+import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { build } from 'esbuild';
 
@@ -12,8 +13,8 @@ const IMPORT_PATTERN = /^import (?:\{([^}]*)\} from )?"(\.[^"]*\/chunk-\w+\.js)"
 
 /**
  * Merges the chunks that the same `anchors` import, directly or not. An anchor thus loads the same code in fewer files.
- * Other entry points may load some code that they do not need, but `library` never does. The merged files cannot form a
- * cycle, because whatever reaches a chunk also reaches its imports.
+ * Other entry points may also load and run modules that they do not need, so a module must have no side effects. Only
+ * `library` is spared that. The merged files cannot form a cycle: whatever reaches a chunk also reaches its imports.
  */
 export async function mergeChunks(files: Files, anchors: readonly string[], library: string): Promise<Files> {
   const anchorSets = anchors.map((anchor) => findReachedChunks(files, anchor));
@@ -28,7 +29,23 @@ export async function mergeChunks(files: Files, anchors: readonly string[], libr
     const chunks = [...targets.keys()].filter((chunk) => targets.get(chunk) === target);
     result.set(target, await bundleChunks(new Map(chunks.map((chunk) => [chunk, readCode(files, chunk)]))));
   }
-  return new Map([...result].map(([path, code]) => [path, redirectImports(code, path, targets)]));
+  return addBuildHash(new Map([...result].map(([path, code]) => [path, redirectImports(code, path, targets)])));
+}
+
+/**
+ * Renames the files in `chunks`, whose hashes no longer match their code. Otherwise a process that runs while the bundle
+ * is replaced could import files of the new one, and get second copies of its own classes.
+ */
+function addBuildHash(files: Files): Files {
+  const hash = createHash('sha256')
+    .update([...files.values()].join(''))
+    .digest('hex')
+    .slice(0, 8);
+  const names = new Set(
+    [...files.keys()].filter((path) => basename(dirname(path)) === 'chunks').map((path) => basename(path)),
+  );
+  const rename = (path: string) => (names.has(basename(path)) ? path.replace(/\.js$/, `.${hash}.js`) : path);
+  return new Map([...files].map(([path, code]) => [rename(path), code.replace(/(?<=")\.[\w./-]+\.js(?=")/g, rename)]));
 }
 
 function findReachedChunks(files: Files, entryPoint: string): ReadonlySet<string> {

@@ -10,7 +10,8 @@ import { temporaryDirectory } from './support/temporary-directory.ts';
 const SOURCES = {
   base: `console.log('base'); export let count = 0; export const increment = () => ++count;`,
   one: `import { increment } from './base.js'; console.log('one', increment()); export const name = 'first';`,
-  two: `import { increment } from './base.js'; console.log('two', increment()); export const name = 'second';`,
+  two: `import { name as first } from './one.js'; import { increment } from './base.js';
+    console.log('two', increment(), first); export const name = 'second';`,
   anchor: `import { count } from './base.js'; import { name } from './one.js'; import { name as other } from './two.js';
     console.log(count, name, other, (await import('./lazy.js')).read());`,
   lazy: `import { count, increment } from './base.js'; export const read = () => [increment(), count].join();`,
@@ -19,11 +20,12 @@ const SOURCES = {
   library: `import { count } from './base.js'; console.log(count);`,
 };
 
-async function bundleAndMerge() {
+async function bundleAndMerge(anchors = ['anchor']) {
   const dir = temporaryDirectory();
   writeFileSync(join(dir, 'package.json'), '{ "type": "module" }');
   for (const [name, code] of Object.entries(SOURCES)) writeFileSync(join(dir, `${name}.js`), code);
   const { outputFiles } = await build({
+    absWorkingDir: dir,
     entryPoints: ['anchor', 'left', 'right', 'library'].map((name) => join(dir, `${name}.js`)),
     outdir: join(dir, 'out'),
     bundle: true,
@@ -34,7 +36,7 @@ async function bundleAndMerge() {
   });
   const getPath = (name: string) => join(dir, 'out', `${name}.js`);
   const files = new Map(outputFiles.map(({ path, text }) => [path, text]));
-  const merged = await mergeChunks(files, [getPath('anchor')], getPath('library'));
+  const merged = await mergeChunks(files, anchors.map(getPath), getPath('library'));
   for (const [path, code] of merged) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, code);
@@ -43,14 +45,24 @@ async function bundleAndMerge() {
   return { names: [...merged.keys()].map((path) => basename(path)), run };
 }
 
-it('merges chunks, and keeps their order, their equal names and their shared state', async () => {
+it('merges chunks, and keeps their dependency order, their equal names and their shared state', async () => {
   const { names, run } = await bundleAndMerge();
 
-  expect(names.filter((name) => /^(chunk|shared)-/.test(name)).sort()).toEqual(['shared-01.js', 'shared-11.js']);
-  const lines = await run('anchor');
-  expect(lines[0]).toBe('base');
-  expect(lines.slice(3)).toEqual(['2 first second 3,3']);
-  expect((await run('right')).at(-1)).toBe('second');
+  expect(names.flatMap((name) => /^(chunk|shared)-\w+/.exec(name)?.[0] ?? []).sort()).toEqual([
+    'shared-01',
+    'shared-11',
+  ]);
+  expect(await run('anchor')).toEqual(['base', 'one 1', 'two 2 first', '2 first second 3,3']);
+  // `left` is no anchor, so it also runs `two`, which it does not import.
+  expect(await run('left')).toEqual(['base', 'one 1', 'two 2 first', 'first']);
+});
+
+it('renames a lazy chunk if only the merging changes, so that a running process cannot mix two builds', async () => {
+  const findLazyChunk = async (...anchors: string[]) =>
+    (await bundleAndMerge(anchors)).names.find((name) => name.startsWith('lazy-'));
+
+  expect(await findLazyChunk('anchor')).toBe(await findLazyChunk('anchor'));
+  expect(await findLazyChunk('anchor')).not.toBe(await findLazyChunk('anchor', 'left'));
 });
 
 it('makes the library load nothing that it did not load before', async () => {

@@ -39,7 +39,10 @@ export function toFailure(error: unknown): Failure {
   return {
     code: 'unexpected',
     message: toSentence(`Unexpected error: ${message}`),
-    suggestions: ['Run the command again with DEBUG=* to see a stack trace.'],
+    suggestions: [
+      ...(isMissingChunk(error) ? ['If raft was updated while this command ran, run the command again.'] : []),
+      'Run the command again with DEBUG=* to see a stack trace.',
+    ],
     exitCode: getExitCode('unexpected'),
   };
 }
@@ -68,6 +71,11 @@ export function getRequestedExitCode(error: unknown): number | undefined {
 
 export function isUnknownCommand(error: unknown): boolean {
   return isOclifError(error) && /^command .* not found$/s.test(error.message);
+}
+
+/** Whether a part of the bundle that is loaded on demand is gone. Each build gives these files new names. */
+function isMissingChunk(error: unknown): boolean {
+  return error instanceof Error && /^Cannot find module '[^']*[/\\]dist[/\\]chunks[/\\]/.test(error.message);
 }
 
 function isOclifError(error: unknown): error is OclifError {
