@@ -6,7 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
-import { isCertainlyNative, locateAnyLog } from '../../inspect/source/locate-any.ts';
+import { isClearlyNative, locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
 import { suggestRestore } from '../../inspect/source/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
@@ -52,7 +52,7 @@ export async function findLog(
 ): Promise<ResolvedLog> {
   const path = name === STDIO_PATH ? name : await resolveLogPath(name, clusterDir);
   const readablePath = await getReadablePath(path);
-  if (!(await isCertainlyNative(readablePath)))
+  if (!(await isClearlyNative(readablePath)))
     await (await import('../../inspect/source/foreign/state-file.ts')).throwIfUnrecognizable(readablePath, name);
   if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
   const location = await locateLogOrExplain(path, clusterDir);
@@ -62,7 +62,7 @@ export async function findLog(
 /** Finds the revisions in a database or backup of etcd, which are read as a log. Undefined for anything else. */
 export async function findEtcdDatabase(name: string): Promise<ResolvedLog | undefined> {
   const path = await getReadablePath(name);
-  if (!existsSync(path) || (await isCertainlyNative(path))) return undefined;
+  if (!existsSync(path) || (await isClearlyNative(path))) return undefined;
   const { detectStateFormat } = await import('../../inspect/source/foreign/state-file.ts');
   if ((await detectStateFormat(path))?.system !== 'etcd') return undefined;
   const { locateRevisions } = await import('../../inspect/source/foreign/etcd-past.ts');

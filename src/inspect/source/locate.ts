@@ -34,7 +34,7 @@ export interface LogLocation {
 }
 
 export function isRevisionLog({ segments }: LogLocation): boolean {
-  return segments[0].format?.hasRevisions === true;
+  return segments[0].format?.isNumberedByRevision === true;
 }
 
 /** What the entries of a log are numbered by. Revisions have no term. */

@@ -227,7 +227,7 @@ export interface ForeignFormat {
   /** The layout of a log with several files; undefined if the log is a single file. */
   readonly layout?: LogFileLayout;
   /** Set if the entries are the revisions in a database or backup of etcd. */
-  readonly hasRevisions?: true;
+  readonly isNumberedByRevision?: true;
   /** Whether the files only grow, so that overwritten entries remain in them. */
   readonly canIndexesRepeat: boolean;
   /** Creates a clock that estimates the times of entries. Not defined if entries have their own timestamps. */

@@ -1,8 +1,9 @@
 // Each module that a command loads delays its first output. These tests check what is loaded; `bench` checks the time.
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { execaNode } from 'execa';
 import { expect, it } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
@@ -52,4 +53,28 @@ it("still recognizes etcd's log by its content if it is named like a native one"
 
   expect(copy.readers).toEqual(READER_CLASSES);
   expect(copy.stdout).toBe(original.stdout);
+});
+
+it("reads etcd's log in a directory that also has the remains of a node, but no native log", async () => {
+  const dir = temporaryDirectory();
+  cpSync(join(FIXTURES, 'etcd/member-1'), dir, { recursive: true });
+  mkdirSync(join(dir, 'log'));
+  writeFileSync(join(dir, 'node.json'), '{}');
+
+  expect((await inspect(dir)).stdout).toContain('add member n2');
+});
+
+it('explains the failure if an update removes code that the command has yet to load', async () => {
+  const root = temporaryDirectory();
+  for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
+    cpSync(join(FIXTURES, '../..', name), join(root, name), { recursive: true });
+  const chunks = join(root, 'dist/chunks');
+  for (const name of readdirSync(chunks)) if (name.startsWith('detect-log-')) rmSync(join(chunks, name));
+
+  const { exitCode, stderr } = await execaNode(join(root, 'bin/run.js'), ['log', 'inspect', ETCD_LOG], {
+    reject: false,
+  });
+
+  expect(exitCode).toBe(1);
+  expect(stderr).toContain('If raft was updated while this command ran');
 });

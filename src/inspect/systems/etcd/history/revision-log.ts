@@ -19,7 +19,7 @@ const { layout: _, ...SHARED_WITH_LOG } = ETCD_LOG_FORMAT;
 
 export const ETCD_REVISIONS_FORMAT: ForeignFormat = {
   ...SHARED_WITH_LOG,
-  hasRevisions: true,
+  isNumberedByRevision: true,
   canIndexesRepeat: false,
   recordsClusterId: false,
   createReader: (visitor) => new RevisionReader(visitor),
