@@ -1,26 +1,34 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
-import { existsSync } from 'node:fs';
 import { suggestKeyLookup } from '../../inspect/replay/blame.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
+import { readDeletions } from '../../inspect/undelete/deletions.ts';
 import { hasKubectlName, parseObjectKey } from '../../inspect/undelete/object-key.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-
-/** A name as kubectl takes it, such as `deployment/api`. The keys of Kubernetes begin with a slash. */
-const KUBECTL_NAME_PATTERN = /^[^/]+\/./;
+import { findEtcdDatabase, findLog } from './find-log.ts';
 
 const SUGGESTED_KEYS_MAX = 5;
 
-/** Other log commands take the log first, so people type it first here too. */
-export function explainSwappedArguments(error: unknown, key: string, logName: string): unknown {
-  if (!(error instanceof RaftError) || error.code !== 'no-such-file' || existsSync(logName) || !existsSync(key))
-    return error;
-  const suggestion = `raft log blame ${quoteShellArg(logName)} ${quoteShellArg(key)}   # the key comes first`;
+/** Other log commands take the log first, so people type it first here too. Returns the error to throw. */
+export async function explainSwappedArguments(error: unknown, key: string, logName: string, dir?: string) {
+  if (!(error instanceof RaftError) || error.code !== 'no-such-file') return error;
+  if (key.startsWith('-') || logName.startsWith('-') || !(await isLog(key, dir))) return error;
+  const suggestion = `${formatBlameCommand(logName, key)}   # the key comes first`;
   return new RaftError(error.code, error.message, { suggestions: [suggestion, ...error.suggestions], cause: error });
+}
+
+async function isLog(name: string, dir: string | undefined): Promise<boolean> {
+  try {
+    await throwIfNotALog(((await findEtcdDatabase(name)) ?? (await findLog(name, dir, () => {}))).location);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export async function createNoChangeError(location: LogLocation, logName: string, key: string): Promise<RaftError> {
@@ -28,29 +36,35 @@ export async function createNoChangeError(location: LogLocation, logName: string
   // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
   const state =
     source.system === 'etcd' ? await readStateAt(location, { needsValue: () => false }).catch(() => {}) : undefined;
-  const objectKeys: string[] = [];
   let isKubernetes = false;
   for (const item of state?.items ?? []) {
-    const object = KUBECTL_NAME_PATTERN.test(key) ? parseObjectKey(item.key) : undefined;
-    isKubernetes ||= object !== undefined;
-    if (object !== undefined && hasKubectlName(object, key)) objectKeys.push(item.key);
+    isKubernetes ||= parseObjectKey(item.key) !== undefined;
     if (item.key !== key) continue;
     const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
     const suggestion = `raft log state ${quoteShellArg(logName)} --value ${quoteShellArg(key)}`;
     return new RaftError('answered-no', message, { suggestions: [suggestion] });
   }
-  return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, {
-    suggestions: isKubernetes
-      ? suggestObjectKeys(objectKeys, logName)
-      : suggestKeyLookup((await source.identifyOrigin()).program, logName),
-  });
+  // The keys of Kubernetes begin with a slash, so any other text may be the name of an object.
+  const suggestions =
+    isKubernetes && !key.startsWith('/')
+      ? await suggestObjectKeys(location, logName, key).catch(() => [])
+      : suggestKeyLookup((await source.identifyOrigin()).program, logName);
+  return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, { suggestions });
 }
 
-function suggestObjectKeys(keys: readonly string[], logName: string): readonly string[] {
-  if (keys.length === 0)
-    return ['For a Kubernetes object, use its full key, such as /registry/deployments/NAMESPACE/NAME.'];
-  const commands = keys.map((key) => `raft log blame ${quoteShellArg(key)} ${quoteShellArg(logName)}`);
+/** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
+async function suggestObjectKeys(location: LogLocation, logName: string, name: string): Promise<readonly string[]> {
+  const { existing, deletions } = await readDeletions(createLogSource(location), () => false);
+  const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
+    const object = parseObjectKey(key);
+    return object !== undefined && (name.includes('/') ? hasKubectlName(object, name) : object.name === name);
+  });
   const omittedCount = keys.length - SUGGESTED_KEYS_MAX;
-  const more = omittedCount > 0 ? [`The name is also used in ${pluralize(omittedCount, 'other namespace')}.`] : [];
-  return [...commands.slice(0, SUGGESTED_KEYS_MAX), ...more];
+  const more =
+    omittedCount > 0 ? [`${pluralize(omittedCount, 'more object has', 'more objects have')} that name.`] : [];
+  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => formatBlameCommand(key, logName)), ...more];
+}
+
+function formatBlameCommand(key: string, logName: string): string {
+  return `raft log blame ${quoteShellArg(key)} ${quoteShellArg(logName)}`;
 }

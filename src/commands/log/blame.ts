@@ -57,8 +57,8 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
     let hasFoundChange = false;
     const command = `raft log blame ${quoteShellArg(key)}`;
     const logName = await chooseLog(args.log, { command, flags, note: this.note, codeIfMissing: 'no-such-file' });
-    const { location, writerStatus } = await this.requirePast(logName, flags).catch((error: unknown) => {
-      throw explainSwappedArguments(error, key, logName);
+    const { location, writerStatus } = await this.requirePast(logName, flags).catch(async (error: unknown) => {
+      throw await explainSwappedArguments(error, key, logName, flags.dir);
     });
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
@@ -75,7 +75,9 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
       else if (keyHistory.startIndex > 0n)
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)
-        this.note(`Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown.`);
+        this.note(
+          `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: raft log verify ${quoteShellArg(logName)}`,
+        );
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of keyHistory.changes) {
         bar.clear();

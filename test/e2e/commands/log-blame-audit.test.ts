@@ -44,13 +44,21 @@ it('refuses a file that is not an audit log', async () => {
   expect(stderr).toContain('is not a Kubernetes audit log');
 });
 
-it("answers kubectl's name of an object with the command for its key", async () => {
-  const log = join(import.meta.dirname, '../../fixtures/etcd/kubernetes');
-  const run = (key: string) => raft(['log', 'blame', key, log]);
-  const [found, missing, fullKey] = await Promise.all([run('po/web-0'), run('pod/web-9'), run('/registry/pods/a/b')]);
+it.each([
+  ['po/web-0', ['/registry/pods/default/web-0']],
+  ['web-0', ['/registry/pods/default/web-0']],
+  // This pod was deleted.
+  ['pod/web-1', ['/registry/pods/default/web-1']],
+  ['secret/web-0', []],
+  ['config/other', []],
+])('answers the name %s with the keys of the objects that have it', async (name, keys) => {
+  const { code, stderr } = await raft([
+    'log',
+    'blame',
+    name,
+    join(import.meta.dirname, '../../fixtures/etcd/kubernetes'),
+  ]);
 
-  expect([found.code, missing.code, fullKey.code]).toEqual([3, 3, 3]);
-  expect(found.stderr).toContain('raft log blame /registry/pods/default/web-0 ');
-  expect(missing.stderr).toContain('use its full key');
-  expect(fullKey.stderr).not.toContain('use its full key');
+  expect(code).toBe(3);
+  expect(stderr.match(/(?<=raft log blame )\S+/g) ?? []).toEqual(keys);
 });
