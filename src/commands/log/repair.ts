@@ -6,6 +6,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { findNativeLog, isStreamOrArchive, type ResolvedLog } from '../../cli/log/find-log.ts';
@@ -74,7 +75,7 @@ pass --apply while a node is using the log.`;
   async #repairLog(name: string, flags: RepairFlags): Promise<RepairPlan['verdict']> {
     if (await isStreamOrArchive(name))
       throw createUsageError('A log from standard input or an archive cannot be repaired.', [
-        'Save it to a file first: raft log repair FILE',
+        `${name === STDIO_PATH ? 'Save it to a file' : 'Unpack or copy it to a plain file'} first: raft log repair FILE`,
       ]);
     if (flags.from !== undefined && (await isStreamOrArchive(flags.from)))
       throw createUsageError('--from cannot read standard input or an archive.', ['Save the log to a file first.']);
