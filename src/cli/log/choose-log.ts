@@ -1,5 +1,6 @@
 // Chooses the logs for a `raft log` command whose LOG argument is missing or names a cluster directory.
 
+import { fstatSync } from 'node:fs';
 import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -18,7 +19,8 @@ interface LogRequest {
 
 /** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this machine. */
 export async function chooseLog(name: string | undefined, request: LogRequest): Promise<string> {
-  if (name !== undefined && !(await isOnlyCluster(name))) return name;
+  if (name === undefined) warnIfInputIsIgnored(request);
+  else if (!(await isOnlyCluster(name))) return name;
   const cluster = await findLocalCluster(name ?? request.flags.dir);
   if (cluster === undefined) return await chooseInstalledLog(request);
   const node = await (await import('./most-committed-node.ts')).findMostCommittedNode(cluster.dir);
@@ -34,6 +36,7 @@ export async function listLogs(name: string | undefined, dir: string | undefined
 
 /** Like `listLogs`, but returns the servers on this machine if there is no local cluster. */
 export async function chooseLogs(name: string | undefined, request: LogRequest): Promise<readonly string[]> {
+  if (name === undefined) warnIfInputIsIgnored(request);
   const logs = await listLogs(name, request.flags.dir);
   return logs.length > 0 ? logs : await findInstalledLogs(request);
 }
@@ -78,6 +81,14 @@ async function findInstalledLogs(request: LogRequest, root = '/'): Promise<reado
   const servers = requireInstalledServers({ isJson: flags.json === true, failure, canUse, formatCommand }, root);
   for (const server of servers) note(`Found ${describeServer(server)}: ${formatCommand(server)}`);
   return servers.map(({ dataDirectory }) => dataDirectory);
+}
+
+/** Otherwise `raft log verify < FILE` would seem to pass that file, while it checks the default logs. */
+function warnIfInputIsIgnored({ note }: LogRequest): void {
+  const input = fstatSync(0);
+  // cron and ssh give every command a pipe, so a pipe counts only if somebody is watching.
+  if (input.isFile() ? input.size > 0 : input.isFIFO() && process.stderr.isTTY)
+    note('Ignoring standard input: it is read only if the log is given as -.');
 }
 
 /** A directory that has a log of its own is read as a log, even if it also has a cluster file. */

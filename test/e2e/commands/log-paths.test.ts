@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../../src/logfmt/records.ts';
@@ -11,6 +12,8 @@ import { entriesOf } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
+
+const RUN = join(import.meta.dirname, '../../../bin/run.js');
 
 /** Returns a directory with the cluster `raft-data`, in which node3 has no log, and a log file `copy.log`. */
 async function createLogs(): Promise<string> {
@@ -229,12 +232,27 @@ it('salvage finds a local node by name, and says that it is not etcd', async () 
 
 it('blame suggests the right order if the log is typed before the key', async () => {
   const cwd = await createLogs();
-  const [swapped, wrong] = await Promise.all([
-    raft(['log', 'blame', 'copy.log', 'a'], { cwd }),
-    raft(['log', 'blame', 'a', 'other.log'], { cwd }),
+  mkdirSync(join(cwd, 'config'));
+  const blame = (...args: string[]) => raft(['log', 'blame', ...args], { cwd });
+  const [file, node, wrong] = await Promise.all([
+    blame('copy.log', 'a'),
+    blame('node1', 'a'),
+    blame('config', 'no.log'),
   ]);
 
-  expect([swapped.code, wrong.code]).toEqual([66, 66]);
-  expect(swapped.stderr).toContain('raft log blame a copy.log   # the key comes first');
+  expect([file.code, node.code, wrong.code]).toEqual([66, 66, 66]);
+  expect(file.stderr).toContain('raft log blame a copy.log   # the key comes first');
+  expect(node.stderr).toContain('raft log blame a node1   # the key comes first');
   expect(wrong.stderr).not.toContain('the key comes first');
+});
+
+it('says that a redirected file is ignored if LOG is missing', async () => {
+  const cwd = await createLogs();
+  const run = (line: string) =>
+    execa('sh', ['-c', `"$0" "$1" log ${line}`, process.execPath, RUN], { cwd, reject: false });
+  const results = await Promise.all(
+    ['verify < copy.log', 'stats < copy.log', 'verify - < copy.log', 'verify'].map(run),
+  );
+
+  expect(results.map(({ stderr }) => stderr.includes('Ignoring standard input'))).toEqual([true, true, false, false]);
 });
