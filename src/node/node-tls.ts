@@ -31,7 +31,7 @@ export function loadNodeTls(
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
   if (acceptsPlain)
     logger.warn(
-      'With --accept-plain, anyone can connect without TLS and read or change all data. Restart without the flag to require TLS.',
+      'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, restart with --tls but without --accept-plain.',
     );
   return { credentials, acceptsPlain };
 }
