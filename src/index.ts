@@ -1,5 +1,5 @@
 /**
- * Embeds durable Raft servers in a Node program. The servers speak the protocol of peterbourgon/raft.
+ * Embeds durable Raft servers in a Node program.
  *
  * @packageDocumentation
  */

@@ -43,8 +43,7 @@ export interface LockContent extends LockDetails, LockHolder {}
  * without a heartbeat. Errors: `already-running`, `not-permitted`, `disk-full`, `disk-failed`.
  *
  * If two processes find the same stale lock, only one may take it over. Deleting the file would race: by then it may
- * be the other process's new lock. Instead, a process exclusively creates a claim file, named after a hash of the
- * stale lock. It then checks that the stale lock is still there, and renames its own lock file over it.
+ * be the other process's new lock. So they compete for a claim file (docs/internals/decisions/0008-lock-by-process.md).
  */
 export async function acquireLock(directory: string, processes: ProcessTable, details: LockDetails): Promise<HeldLock> {
   try {
