@@ -73,7 +73,7 @@ export function isUnknownCommand(error: unknown): boolean {
   return isOclifError(error) && /^command .* not found$/s.test(error.message);
 }
 
-/** Whether a part of the bundle that is loaded on demand is gone. Each build gives these files new names. */
+/** Whether a part of the bundle that is loaded on demand is gone. Any code change renames these files. */
 function isMissingChunk(error: unknown): boolean {
   return error instanceof Error && /^Cannot find module '[^']*[/\\]dist[/\\]chunks[/\\]/.test(error.message);
 }
