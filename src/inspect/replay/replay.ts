@@ -265,7 +265,7 @@ function createDamagedLogError(location: LogLocation, index: bigint, reason: str
   return new RaftError('damaged', `${location.path} cannot be replayed${beyondIndexText}: ${reason}.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
-      `raft log repair ${quoteShellArg(location.path)}   # previews a repair`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
     ],
   });
 }

@@ -117,7 +117,7 @@ function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint,
   return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
-      `raft log repair ${quoteShellArg(location.path)}   # previews a repair`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
     ],
   });
 }

@@ -243,7 +243,7 @@ class NativeClusterPoller implements ClusterPoller {
     }
     // The process is running, but waits for its data to be repaired.
     if (nodeProcess.waitReason !== undefined) {
-      const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # previews a repair`];
+      const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
       return { url, response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true } };
     }
     if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it is not listening yet' } };

@@ -83,7 +83,7 @@ export function createDamagedLogError(directory: string, message: string): RaftE
     suggestions: [
       `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
       `raft log inspect ${quoteShellArg(directory)}   # shows the entries around it`,
-      `raft log repair ${quoteShellArg(directory)}   # previews a repair`,
+      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
       `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies the log from the other nodes`,
     ],
   });

@@ -269,7 +269,7 @@ function createDamagedWhileRunningError(directory: string, path: string, offset:
   return new RaftError('damaged', message, {
     suggestions: [
       `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
-      `raft log repair ${quoteShellArg(directory)}   # previews a repair`,
+      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
       'Check the disk (dmesg | tail), then restore this node from the others.',
     ],
   });

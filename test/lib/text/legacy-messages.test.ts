@@ -56,7 +56,7 @@ const UNCODED: readonly Sentence[] = [
     expected: true,
   },
   ...[
-    'raft log repair <node1>   # previews a repair',
+    'raft log repair <node1>   # shows what can be done',
     'raft node rejoin --data-dir <node1>   # copies the log from the other nodes',
     'Or copy everything from the other nodes: raft node rejoin --data-dir <node1>',
   ].map((text) => ({ text, match: (line: string) => hasRepairSuggestion([line]), expected: true })),

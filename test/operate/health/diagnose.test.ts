@@ -113,7 +113,7 @@ describe('a node that does not answer', () => {
       2: { status: { ...alone, isOutdated: true } },
       3: { status: alone },
     });
-    const suggestions = ['raft log repair node1   # previews a repair'];
+    const suggestions = ['raft log repair node1   # shows what can be done'];
     const answer = {
       type: 'starting',
       reason: 'its log is damaged, so it waits',
