@@ -256,3 +256,11 @@ it('says that a redirected file is ignored if LOG is missing', async () => {
 
   expect(results.map(({ stderr }) => stderr.includes('Ignoring standard input'))).toEqual([true, true, false, false]);
 });
+
+it('says nothing about an unread pipe outside a terminal, because cron would mail the warning', async () => {
+  const cwd = await createLogs();
+  const { stderr } = await execa('sh', ['-c', 'echo | "$0" "$1" log dump', process.execPath, RUN], { cwd });
+
+  expect(stderr).toContain('Reading the log of');
+  expect(stderr).not.toContain('Ignoring standard input');
+});
