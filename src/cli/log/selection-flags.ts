@@ -45,7 +45,7 @@ export const selectionFlags = {
     description:
       'Only entries of this kind, or with this operation. A command that is safe to retry has the kind session. Can be repeated.',
     helpValue: 'KIND',
-    options: [...ENTRY_KINDS, ...SELECTABLE_OPERATIONS],
+    options: [...ENTRY_KINDS, ...SELECTABLE_OPERATIONS.keys()],
     multiple: true,
     // Otherwise the name of the log would be read as a kind.
     multipleNonGreedy: true,
@@ -88,7 +88,7 @@ export function describeNoMatch(flags: SelectionRequest, { readCount, selectedCo
 /** The table's labels are not the values of `kind`, which scripts rely on. */
 function explainKinds({ kind = [], where = '' }: SelectionRequest): string {
   const comparedKind = /\bkind *== *["'](\w+)/.exec(where)?.[1] ?? '';
-  if (SELECTABLE_OPERATIONS.includes(comparedKind)) return ` Try op == "${comparedKind}".`;
+  if (SELECTABLE_OPERATIONS.has(comparedKind)) return ` Try --kind ${comparedKind}.`;
   const omitsSessions = [...kind, comparedKind].includes('command') && !kind.includes('session');
   return omitsSessions ? ' Commands from the CLI and the library have the kind session.' : '';
 }

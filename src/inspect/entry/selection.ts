@@ -45,20 +45,18 @@ export interface SelectorDecision {
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** The table of `raft log inspect` shows these in its `kind` column, so `--kind` accepts them too. */
-export const SELECTABLE_OPERATIONS: readonly string[] = [
-  'put',
-  'delete',
-  'cas',
-  'replace',
-  'txn',
-  'grant',
-  'lock',
-  'release',
-  'expire',
-  'get',
-  'list',
-];
+/**
+ * The table of `raft log inspect` shows operations in its `kind` column, so `--kind` accepts them too. Each also
+ * selects the operations that do the same in etcd, Consul or Nomad, so that a search for deletes misses none.
+ */
+export const SELECTABLE_OPERATIONS: ReadonlyMap<string, readonly string[]> = new Map<string, readonly string[]>([
+  ['put', ['put', 'set']],
+  ['set', ['put', 'set']],
+  ['delete', ['delete', 'delete-cas', 'delete-range', 'delete-tree', 'purge']],
+  ['lock', ['lock', 'lock-acquire']],
+  ['release', ['release', 'lock-release', 'unlock']],
+  ...['cas', 'replace', 'txn', 'grant', 'expire', 'get', 'list'].map((op) => [op, [op]] as const),
+]);
 
 export class MatchCount {
   readCount = 0;
@@ -140,7 +138,7 @@ export class Selection {
   }
 
   #hasSelectedKind(vars: EntryVariables): boolean {
-    const isSelected = (kind: string) => kind === (SELECTABLE_OPERATIONS.includes(kind) ? vars.op : vars.kind);
+    const isSelected = (kind: string) => SELECTABLE_OPERATIONS.get(kind)?.includes(vars.op) ?? kind === vars.kind;
     return this.#kinds?.some(isSelected) ?? true;
   }
 

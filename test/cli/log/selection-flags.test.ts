@@ -3,7 +3,7 @@ import { describeNoMatch } from '../../../src/cli/log/selection-flags.ts';
 import { MatchCount } from '../../../src/inspect/entry/selection.ts';
 
 it.each([
-  [{ where: 'kind == "put"' }, ' Try op == "put".'],
+  [{ where: 'kind == "put"' }, ' Try --kind put.'],
   [{ kind: ['command'] }, ' Commands from the CLI and the library have the kind session.'],
   [{ kind: ['command', 'session'] }, ''],
   [{ where: 'key == "put"' }, ''],
