@@ -14,11 +14,16 @@ import { findEtcdDatabase, findLog } from './find-log.ts';
 
 const SUGGESTED_KEYS_MAX = 5;
 
+interface BlameFlags {
+  readonly dir?: string | undefined;
+  readonly backup?: readonly string[] | undefined;
+}
+
 /** Other log commands take the log first, so people type it first here too. Returns the error to throw. */
-export async function explainSwappedArguments(error: unknown, key: string, logName: string, dir?: string) {
+export async function explainSwappedArguments(error: unknown, key: string, logName: string, flags: BlameFlags) {
   if (!(error instanceof RaftError) || error.code !== 'no-such-file') return error;
-  if (key.startsWith('-') || logName.startsWith('-') || !(await isLog(key, dir))) return error;
-  const suggestion = `${formatBlameCommand(logName, key)}   # the key comes first`;
+  if (key.startsWith('-') || logName.startsWith('-') || !(await isLog(key, flags.dir))) return error;
+  const suggestion = `${formatBlameCommand(logName, formatLog(key, flags))}   # the key comes first`;
   return new RaftError(error.code, error.message, { suggestions: [suggestion, ...error.suggestions], cause: error });
 }
 
@@ -31,7 +36,13 @@ async function isLog(name: string, dir: string | undefined): Promise<boolean> {
   }
 }
 
-export async function createNoChangeError(location: LogLocation, logName: string, key: string): Promise<RaftError> {
+export async function createNoChangeError(
+  location: LogLocation,
+  logName: string,
+  key: string,
+  flags: BlameFlags,
+): Promise<RaftError> {
+  const log = formatLog(logName, flags);
   const source = createLogSource(location);
   // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
   const state =
@@ -41,19 +52,19 @@ export async function createNoChangeError(location: LogLocation, logName: string
     isKubernetes ||= parseObjectKey(item.key) !== undefined;
     if (item.key !== key) continue;
     const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
-    const suggestion = `raft log state ${quoteShellArg(logName)} --value ${quoteShellArg(key)}`;
+    const suggestion = `raft log state ${log} --value ${quoteShellArg(key)}`;
     return new RaftError('answered-no', message, { suggestions: [suggestion] });
   }
   // The keys of Kubernetes begin with a slash, so any other text may be the name of an object.
   const suggestions =
     isKubernetes && !key.startsWith('/')
-      ? await suggestObjectKeys(location, logName, key).catch(() => [])
+      ? await suggestObjectKeys(location, log, key).catch(() => [])
       : suggestKeyLookup((await source.identifyOrigin()).program, logName);
   return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, { suggestions });
 }
 
 /** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
-async function suggestObjectKeys(location: LogLocation, logName: string, name: string): Promise<readonly string[]> {
+async function suggestObjectKeys(location: LogLocation, log: string, name: string): Promise<readonly string[]> {
   const { existing, deletions } = await readDeletions(createLogSource(location), () => false);
   const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
     const object = parseObjectKey(key);
@@ -62,9 +73,14 @@ async function suggestObjectKeys(location: LogLocation, logName: string, name: s
   const omittedCount = keys.length - SUGGESTED_KEYS_MAX;
   const more =
     omittedCount > 0 ? [`${pluralize(omittedCount, 'more object has', 'more objects have')} that name.`] : [];
-  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => formatBlameCommand(key, logName)), ...more];
+  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => formatBlameCommand(key, log)), ...more];
 }
 
-function formatBlameCommand(key: string, logName: string): string {
-  return `raft log blame ${quoteShellArg(key)} ${quoteShellArg(logName)}`;
+function formatBlameCommand(key: string, log: string): string {
+  return `raft log blame ${quoteShellArg(key)} ${log}`;
+}
+
+/** Formats a log as shell arguments. It includes the backups, because a suggested key may exist only in them. */
+function formatLog(name: string, { backup = [] }: BlameFlags): string {
+  return [name, ...backup.flatMap((file) => ['--backup', file])].map((arg) => quoteShellArg(arg)).join(' ');
 }

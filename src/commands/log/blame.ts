@@ -58,7 +58,7 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
     const command = `raft log blame ${quoteShellArg(key)}`;
     const logName = await chooseLog(args.log, { command, flags, note: this.note, codeIfMissing: 'no-such-file' });
     const { location, writerStatus } = await this.requirePast(logName, flags).catch(async (error: unknown) => {
-      throw await explainSwappedArguments(error, key, logName, flags.dir);
+      throw await explainSwappedArguments(error, key, logName, flags);
     });
     const masker = this.createMasker(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
@@ -109,7 +109,7 @@ it does for clients with a TLS certificate. Safe to run on a live node.`;
       );
     }
     if (currentItem === undefined && heldLocks.length > 0) return;
-    if (currentItem === undefined) throw await createNoChangeError(location, logName, key);
+    if (currentItem === undefined) throw await createNoChangeError(location, logName, key, flags);
     this.printResult(currentItem, () =>
       escapeLineIfTty(
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,

@@ -62,3 +62,12 @@ it.each([
   expect(code).toBe(3);
   expect(stderr.match(/(?<=raft log blame )\S+/g) ?? []).toEqual(keys);
 });
+
+it('keeps --backup in the commands that it suggests', async () => {
+  const cwd = join(import.meta.dirname, '../../fixtures/etcd');
+  const blameWithBackup = (...args: string[]) => raft(['log', 'blame', ...args, '--backup', 'backup.db'], { cwd });
+  const key = '/registry/pods/default/web-1';
+  const results = await Promise.all([blameWithBackup('pod/web-1', 'kubernetes'), blameWithBackup('kubernetes', key)]);
+
+  for (const { stderr } of results) expect(stderr).toContain(`raft log blame ${key} kubernetes --backup backup.db`);
+});
