@@ -89,7 +89,7 @@ pass --apply while a node is using the log.`;
     }
     if (flags.apply) return await this.#applyRepair(damagedLog.location, donorLog);
     const plan = await buildRepairPlan(damagedLog.location, donorLog);
-    await this.#printPlan(plan);
+    await this.#printPlan(plan, 'this would be lost:');
     if (plan.verdict === 'repairable' && !this.jsonEnabled()) await this.#suggestNextStep(plan, donorLog);
     return plan.verdict;
   }
@@ -114,7 +114,7 @@ pass --apply while a node is using the log.`;
     try {
       // Plan while holding the lock, because the log may change until the lock is taken.
       const plan = await buildRepairPlan(location, donorLog);
-      await this.#printPlan(plan);
+      await this.#printPlan(plan, 'this will be lost:');
       if (plan.verdict !== 'repairable') return plan.verdict;
       const files = await withThroughputBar('Writing', async ({ update }) => {
         // Open the donor again: a `Donor` can be read only once, and planning has consumed the first instance.
@@ -129,8 +129,8 @@ pass --apply while a node is using the log.`;
     }
   }
 
-  /** Prints the plan and the entries that it would lose. */
-  async #printPlan(plan: RepairPlan): Promise<void> {
+  /** Prints the plan and, under `lossHeading`, the entries that it drops. */
+  async #printPlan(plan: RepairPlan, lossHeading: string): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = toPlanReport(await suggestLocalDonor(plan));
@@ -138,7 +138,7 @@ pass --apply while a node is using the log.`;
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
     for await (const row of readLostRows(plan, members)) {
-      if (loss.entryCount + loss.damagedRangeCount === 0) this.print('this would be lost:');
+      if (loss.entryCount + loss.damagedRangeCount === 0) this.print(lossHeading);
       if (row.type === 'entry') {
         loss.entryCount++;
         loss.firstIndex ??= row.index;

@@ -167,6 +167,8 @@ describe('raft log repair', () => {
     expect(code).toBe(0);
     expect(stdout).toContain('do not copy the repaired file into a data directory');
     expect(stdout).toMatch(/\ntotal: 6 entries, index 4 to 9; 1 damaged range\n$/);
+    expect(stdout).toContain('\nthis would be lost:\n');
+    expect((await raft(['log', 'repair', path, '--apply'])).stdout).toContain('\nthis will be lost:\n');
   });
 
   it('comes to its end if its reader goes away', async () => {
