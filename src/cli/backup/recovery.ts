@@ -185,7 +185,7 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
         ]
       : []),
     ...(lastIndex > safeThrough
-      ? [`Entries ${safeThrough + 1n} to ${lastIndex} of ${name} are kept, whether they were acknowledged or not.`]
+      ? [`Entries ${safeThrough + 1n} to ${lastIndex} in ${name}'s log are kept, acknowledged or not.`]
       : []),
     `Writes after entry ${lastIndex} are lost, unless another log has them.`,
   ];

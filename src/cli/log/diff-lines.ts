@@ -39,7 +39,7 @@ export function renderDiffSummary(summary: DiffSummary): string {
     ...renderStandings(summary),
     ...(split.length === 0
       ? []
-      : [`!! The files do not show which of ${split.join(', ')} to continue with. ${SPLIT_EXPLANATION}`]),
+      : [`!! The files do not show which of ${split.join(', ')} to recover from. ${SPLIT_EXPLANATION}`]),
     ...(conflicts === 0
       ? []
       : [

@@ -40,12 +40,12 @@ function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: bo
   const { log, command, notes, firstSteps = [], isRestore } = best;
   const action = isRestore
     ? `restore the state of ${log}, which has the newest intact database`
-    : `continue with ${log}`;
+    : `recover from ${log}`;
   const heading =
     newerServers.length === 0
       ? [`If quorum is permanently lost, ${action}:`]
       : [
-          `No server is safe to continue with. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
+          `No server is safe to recover from. ${log} lacks entries that may have been acknowledged. Only damaged logs have them: ${newerServers.join(', ')}.`,
           `As a last resort, if quorum is permanently lost and you accept losing these entries, ${action}:`,
         ];
   const commandLines = command === '' ? [] : command.split('\n').map((line) => `  ${line}`);

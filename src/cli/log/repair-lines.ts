@@ -27,7 +27,7 @@ export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean)
 function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
   if (isInDataDirectory)
     return [
-      `  until a leader has sent it all entries up to ${throughIndex}, the node will not campaign, and will vote as if it still had them`,
+      `  until the node regains the entries up to ${throughIndex}, it will not campaign, and will vote as if it still had them`,
     ];
   return [
     '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',

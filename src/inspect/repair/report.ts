@@ -15,7 +15,7 @@ export interface PlanReport {
   /** What to try instead, one line each. */
   readonly suggestions: readonly string[];
   readonly actions: readonly ActionReport[];
-  /** The node will not campaign until a leader has sent it all entries up to this index; null if nothing is lost. */
+  /** The node will not campaign until it has regained the entries up to this index; null if nothing is lost. */
   readonly abstainThrough: string | null;
 }
 

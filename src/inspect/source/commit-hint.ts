@@ -41,7 +41,7 @@ export async function throwIfLogLost(path: string): Promise<void> {
     {
       suggestions: [
         `If ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files were moved, put them back.`,
-        'Otherwise, if the other nodes have a leader, restart this node: it copies their data. If not:',
+        'Otherwise, if the other nodes have a leader, restart this node to copy their data. If not:',
         'raft recover plan   # shows what the other logs can restore',
       ],
     },

@@ -70,7 +70,7 @@ export class NativeSource implements LogSource {
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
     const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
-    const healingNote = 'If the other nodes have a leader, restart this node: it copies their data. If not:';
+    const healingNote = 'If the other nodes have a leader, restart this node to copy their data. If not:';
     // No node starts from data that a rejoin has set aside.
     const isInUse = directory !== undefined && !basename(resolve(directory)).startsWith(OLD_DATA_PREFIX);
     const advice = location.kind === 'directory' && isInUse ? [healingNote] : [];

@@ -47,8 +47,8 @@ it('lists the entries that a recovery drops, from the longest log', async () => 
     log('diff', 'a', 'b'),
   ]);
   expect(complete.stdout).not.toContain('raft log inspect');
-  expect(alone.stdout).toMatch(/acknowledged.*raft log inspect b --from 64\n.*continue with b/s);
-  expect(compared.stdout).toMatch(/raft log inspect b --from 66\n.*continue with a/s);
+  expect(alone.stdout).toMatch(/acknowledged.*raft log inspect b --from 64\n.*recover from b/s);
+  expect(compared.stdout).toMatch(/raft log inspect b --from 66\n.*recover from a/s);
 });
 
 it('rebuilds a damaged database, and says what a lone survivor needs afterwards', async () => {
@@ -63,7 +63,7 @@ it('shows how to recover from a member without a log, and warns against starting
   rmSync(join(cwd, 'no-log/member/wal'), { recursive: true });
   const [alone, compared] = await Promise.all([log('diff', '--alone', 'no-log'), log('diff', 'no-log', 'intact')]);
   expect(alone).toMatchObject({ code: 65, stderr: expect.stringContaining('restore no-log/member/snap/db') });
-  expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('continue with intact') });
+  expect(compared).toMatchObject({ code: 65, stderr: expect.stringContaining('recover from intact') });
   expect(alone.stderr).toContain(ALONE_WARNING);
   expect(alone.stderr.replace(ALONE_WARNING, '') + compared.stderr).not.toMatch(/raft log diff|Replace this one/);
   for (const { stderr } of [alone, compared]) expect(stderr).toContain('Do not start etcd on no-log');

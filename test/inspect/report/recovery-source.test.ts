@@ -33,7 +33,7 @@ async function compare(servers: readonly (string | ExaminedLog)[], withoutLog: r
   return { summary: step.value, ...(await chooseRecoverySource(logs, step.value, withoutLog)) };
 }
 
-describe('the server to continue with', () => {
+describe('the server to recover from', () => {
   it('is not a deposed leader', async () => {
     const { summary, best } = await compare([N3, N1]);
     expect(summary).toMatchObject({ newest: [N1], split: [], logs: [{ deposed: { from: '221', to: '223' } }, {}] });
@@ -94,7 +94,7 @@ describe('the command that writes peers.json', () => {
     await cp(join(FIXTURES, 'vault/v1'), join(dir.path, 'v1'), { recursive: true });
     const { best } = await compare(['v1', 'v1']);
     expect(best?.command).toBe('');
-    expect(best?.notes[0]).toContain('do not show both its ID and its address');
+    expect(best?.notes[0]).toContain('ID or address is missing from these files');
     expect(best?.notes).toContainEqual(expect.stringContaining('Start only this server, and unseal it.'));
   });
 });

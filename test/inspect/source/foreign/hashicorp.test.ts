@@ -301,7 +301,7 @@ describe('whether a server would start', () => {
     expect(
       suggestServerReplacement('Vault', { ...names, state: { path: 'vault.db', index: 40n }, lastIndex: 42n }),
     ).toEqual([
-      'It is the only server, so continue with vault.db, unless a backup is newer. Any writes after entry 40 are lost, including its log from entry 41 to 42. With Vault stopped:',
+      'It is the only server, so recover from vault.db, unless a backup is newer. Any writes after entry 40 are lost, including its log from entry 41 to 42. With Vault stopped:',
       expect.stringMatching(
         /already run.* && flock .* < DIR.vault.db && mkdir DIR.damaged && mv DIR.raft DIR.damaged.$/,
       ),

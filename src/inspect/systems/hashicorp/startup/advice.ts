@@ -63,7 +63,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
     "Continue only if that worked, or if this cluster's leader has already removed this server. A cluster's only server would restart empty.",
     `Then on this server, with ${program} stopped:`,
     ...indent([moveAside, `# Start ${program}.`, ...joinSteps]),
-    `If quorum is permanently lost, but one of them is intact, continue with that one. Writes that it lacks are lost. On it, with ${program} stopped (change the paths if its data directory differs):`,
+    `If quorum is permanently lost, but one of them is intact, recover from that one. Writes that it lacks are lost. On it, with ${program} stopped (change the paths if its data directory differs):`,
     ...indent([
       ...suggestSurvivorRecovery(program, server),
       `# Start ${program}${program === 'Vault' ? ' and unseal it' : ''}. Then replace the others as above.`,
@@ -108,7 +108,7 @@ export function suggestLocalStateRecovery(
       `echo "$peers" > ${directory}/raft/peers.json`,
     ];
     return [
-      `${condition} continue with vault.db, unless a backup is newer. ${suffix}`,
+      `${condition} recover from vault.db, unless a backup is newer. ${suffix}`,
       ...indent([isOnlyServer ? moveAside : peersFileCommands.join(' && '), ...startFromStateSteps]),
     ];
   }

@@ -43,8 +43,8 @@ export function suggestPeersRecovery(survivor: Survivor | undefined, others: rea
   const lastStep = `Start only this server${program === 'Vault' ? ', and unseal it' : ''}. Then move the old data of the others aside, and let them join it.`;
   if (peer === undefined || dataDirectory === undefined) {
     const notes = [
-      'These files do not show both its ID and its address. The ID is in the file node-id, or node_id in its configuration.',
-      'Stop all servers, and copy its data directory. Into its raft/peers.json, write only the line with its own ID and address:',
+      "That server's ID or address is missing from these files. The ID is in the node-id file or the node_id setting.",
+      "Stop all servers, and copy that server's data directory. Write only the line with its own ID and address to its raft/peers.json:",
       ...(peers.length === 0 ? [{ id: '…', address: '…' }] : peers).map((each) => `  ${JSON.stringify([each])}`),
     ];
     return { command: '', notes: [...notes, lastStep] };
