@@ -8,7 +8,7 @@ import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { isClearlyNative, locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { WriterStatus } from '../../inspect/source/read-log.ts';
-import { suggestRestore } from '../../inspect/source/require-log.ts';
+import { suggestReadingKeys } from '../../inspect/source/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
@@ -130,7 +130,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     await throwIfLogLost(path);
     if ((await listBackup(path).catch(() => undefined))?.incarnations.length)
       throw new RaftError(code, `${path} is a backup directory, not a log.`, {
-        suggestions: [`raft backup verify ${quoteShellArg(path)}`, suggestRestore(path)],
+        suggestions: [`raft backup verify ${quoteShellArg(path)}`, ...suggestReadingKeys(path)],
       });
     const isCluster = isClusterDirectory(path);
     const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];

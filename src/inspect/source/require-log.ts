@@ -12,7 +12,7 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
     await throwIfStateFile(location.path);
     if ((await verifyLoneSnapshot(location.segments[0].path).catch(() => undefined)) !== undefined)
       throw new RaftError('damaged', `${location.path} is a snapshot, not a log.`, {
-        suggestions: [suggestRestore(location.path)],
+        suggestions: suggestReadingKeys(location.path),
       });
     throw new RaftError('damaged', `${location.path} is not a Raft log: ${item.problem.detail}.`, {
       suggestions: ['Use a log file, or the data directory of a node.'],
@@ -20,8 +20,13 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
   }
 }
 
-export function suggestRestore(path: string): string {
-  return `To read its keys, restore it: raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output DIR`;
+/** The log tools cannot read raft's own backups and snapshots, but they can read a data directory restored from one. */
+export function suggestReadingKeys(path: string): readonly string[] {
+  return [
+    'To read its keys, restore it to a scratch directory. This starts no node:',
+    `raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output scratch`,
+    'raft log state scratch/node-1',
+  ];
 }
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */

@@ -2,6 +2,7 @@ import { readdirSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft } from './runner.ts';
 
@@ -128,5 +129,20 @@ it('says in a terminal that it runs until Ctrl-C', async () => {
     await terminal.shows(/The backup ends at index/);
   } finally {
     terminal.close();
+  }
+});
+
+it('the commands that log state suggests for a backup or a snapshot print its keys', async () => {
+  await using cluster = await TestCluster.up(1);
+  const [backup, snapshot] = [`${cluster.dir}-backup`, `${cluster.dir}.snapshot`];
+  await cluster.do('kv put color blue', `backup ${backup} --once`, `snapshot save ${snapshot}`);
+
+  for (const path of [backup, snapshot]) {
+    const cwd = temporaryDirectory();
+    const { stderr } = await raft(['log', 'state', path], { cwd });
+    let output = '';
+    for (const command of stderr.match(/(?<=^ {2}raft ).*/gm) ?? [])
+      output = (await raft(command.split(' '), { cwd })).stdout;
+    expect(output).toContain('color = blue');
   }
 });
