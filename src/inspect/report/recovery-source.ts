@@ -296,7 +296,7 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   const { isDamaged, committedThrough, standing, endsInDamage, problems } = summary;
   const { index, term } = summary.newerState ?? { index: summary.last, term: summary.lastTerm };
   const lastPosition = index === null || term === null ? undefined : { index: BigInt(index), term: BigInt(term) };
-  // Since etcd 3.5.22, --force-new-cluster also keeps the entries that the database has already applied.
+  // A recovery of etcd also keeps the entries that the database has already applied.
   const commitIndex = maxBigInt(BigInt(committedThrough), log.outcome?.recorded?.appliedIndex ?? 0n);
   const hasTornTail = problems > 0 && !isDamaged;
   const logExtent = endsInDamage || hasTornTail ? 'partial' : 'complete';

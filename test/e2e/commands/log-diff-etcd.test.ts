@@ -1,10 +1,11 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ALONE_WARNING } from '../../../src/cli/log/diff-lines.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { raft } from './runner.ts';
 
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
@@ -49,6 +50,44 @@ it('lists the entries that a recovery drops, from the longest log', async () => 
   expect(complete.stdout).not.toContain('raft log inspect');
   expect(alone.stdout).toMatch(/acknowledged.*raft log inspect b --from 64\n.*recover from b/s);
   expect(compared.stdout).toMatch(/raft log inspect b --from 66\n.*recover from a/s);
+});
+
+/** Matches the flag in a command, but not in a comment. */
+const FORCES_NEW_CLUSTER = /^[^#\n]*--force-new-cluster/m;
+
+it('restores a database that is ahead of the commit index, because older versions of etcd would diverge', async () => {
+  const { cwd, log } = createMembers('ahead', 'level');
+  writeFileSync(join(cwd, 'ahead', WAL), buildLog(61, 60));
+  writeFileSync(join(cwd, 'level', WAL), buildLog(61, 61));
+  const [ahead, level] = await Promise.all([log('diff', '--alone', 'ahead'), log('diff', '--alone', 'level')]);
+
+  expect(level.stdout).toMatch(FORCES_NEW_CLUSTER);
+  expect(ahead.code).toBe(0);
+  expect(ahead.stdout).not.toMatch(FORCES_NEW_CLUSTER);
+  expect(ahead.stdout).toMatch(/etcdutl snapshot restore ahead\/member\/snap\/db --skip-hash-check --bump-revision/);
+  expect(ahead.stdout).toMatch(/--initial-cluster [^, ]+ .*etcdctl member add.*Writes after entry 61 are lost/s);
+});
+
+it('restores a crashed member of etcd 3.4 with etcdctl, because that version has no etcdutl', async () => {
+  const { cwd, log } = createMembers();
+  unpackFixture('etcd/crashed-3.4.tar.br', cwd);
+  const { stdout } = await log('diff', '--alone', 'crashed');
+
+  expect(stdout).toContain('etcdctl snapshot restore crashed/member/snap/db --skip-hash-check --data-dir crashed/new');
+  expect(stdout).toContain(' --initial-cluster m2=http://127.0.0.1:47221 ');
+  expect(stdout).not.toContain('etcdutl');
+});
+
+it.each([
+  ['k3s', 'var/lib/rancher/k3s/server/db/etcd', 'other', /Restore the database.*--cluster-reset-restore-path=/s],
+  ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', /Check the version.*quorum-restore/s],
+])('warns on %s too if the database is ahead of the commit index', async (_, dataDirectory, marker, advice) => {
+  const { cwd, log } = createMembers(dataDirectory);
+  writeFileSync(join(cwd, dataDirectory, WAL), buildLog(61, 60));
+  mkdirSync(dirname(join(cwd, marker)), { recursive: true });
+  writeFileSync(join(cwd, marker), '');
+
+  expect((await log('diff', '--alone', dataDirectory)).stdout).toMatch(advice);
 });
 
 it('rebuilds a damaged database, and says what a lone survivor needs afterwards', async () => {

@@ -38,6 +38,9 @@ const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 
 const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
+const DATABASE_AHEAD_NOTE =
+  "# Its database is ahead of its log's commit index. With etcd before 3.5.22, or 3.6.0, --force-new-cluster would leave new members without the latest writes.";
+
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 
@@ -55,11 +58,14 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   const context = await collectAdviceContext(log, files, database);
-  const { rejoin, continueAlone } = buildProcedures(context);
-  // `--force-new-cluster` discards the entries after the commit index, but not what the database has applied.
+  const { rejoin } = buildProcedures(context);
+  // A recovery discards the entries after the commit index, but not what the database has applied.
   const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));
   const isLearner = context.self?.isLearner === true;
-  const asOnlyMember = { appliedIndex, commands: isLearner ? listLearnerRecovery(context) : continueAlone };
+  const asOnlyMember = {
+    appliedIndex,
+    commands: isLearner ? listLearnerRecovery(context) : listVoterRecovery(context),
+  };
   const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
     if (memberFiles === undefined) return { ...common, advice: [], asOnlyMember };
@@ -174,6 +180,18 @@ function listLearnerRecovery(context: AdviceContext): readonly string[] {
   if (canRestoreAllCommits(context)) return [LEARNER_NOTE, ...buildProcedures(context).restore];
   const { restore } = buildProcedures({ ...context, database: undefined });
   return [LEARNER_NOTE, ...formatSalvage(context, [context.salvageSource]), ...restore];
+}
+
+/**
+ * After a crash, the log's commit index trails the database. Older versions then force a new cluster by dropping
+ * applied entries from the log, and the files do not show the patch version. A restore is safe with every version.
+ */
+function listVoterRecovery(context: AdviceContext): readonly string[] {
+  const { continueAlone, restoreAlone } = buildProcedures(context);
+  if ((context.database?.consistentIndex ?? 0) <= context.commitIndex) return continueAlone;
+  return restoreAlone !== undefined && canRestoreAllCommits(context)
+    ? [`${DATABASE_AHEAD_NOTE} Restore the database instead.`, ...restoreAlone]
+    : [`${DATABASE_AHEAD_NOTE} Check the version first.`, ...continueAlone];
 }
 
 function canRestoreAllCommits(context: AdviceContext): boolean {

@@ -20,6 +20,9 @@ const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 
 const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, with its own name and URL.';
 
+const ADD_MEMBERS_NOTE =
+  '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
+
 const UNKNOWN_MEMBERS_NOTE =
   '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost.';
 
@@ -41,9 +44,18 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'the ID of this member in etcdctl member list');
   const restoresBackup = database?.isReadable !== true;
   const databasePath = context.databaseCopy ?? `${dataDirectory}/member/snap/db`;
-  const source = restoresBackup
-    ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
-    : `${databasePath} --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+  const source = restoresBackup ? requireVariable('BACKUP', 'the backup file') : `${databasePath} --skip-hash-check`;
+  const bumpsRevision = restoresBackup || manifest || database.isKubernetes;
+  // etcd 3.4 has no etcdutl. Its etcdctl can restore, but older ones cannot bump the revision.
+  const tool = !bumpsRevision && database.clusterVersion.startsWith('3.4.') ? 'etcdctl' : 'etcdutl';
+  const restoreCluster = (newMembers: readonly ForeignMember[]) =>
+    whileStopped([
+      `${tool} snapshot restore ${source}${bumpsRevision ? BUMP_REVISION_FLAGS : ''} --data-dir ${newDirectory} \\`,
+      `  ${formatMemberFlags(self, newMembers)}`,
+      `chown -R --reference=${dataDirectory} ${newDirectory}`,
+      `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
+      ...start,
+    ]);
   // The restore replaces `member/snap/db`. A member that restored the new file would bump the revision a second time.
   const otherMembersNote =
     restoresBackup || context.databaseCopy !== undefined
@@ -58,22 +70,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
       moveAside,
       ...join,
     ]),
-    restore: [
-      ...whileStopped([
-        `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
-        `  ${formatMemberFlags(self, members)}`,
-        `chown -R --reference=${dataDirectory} ${newDirectory}`,
-        `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
-        ...start,
-      ]),
-      ...(members.length === 1 ? [] : [otherMembersNote]),
-    ],
+    restore: [...restoreCluster(members), ...(members.length === 1 ? [] : [otherMembersNote])],
     restoresBackup,
     rebuild: whileStopped([formatMoveStateAside(context), ...start]),
-    continueAlone: [
-      ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]),
-      '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.',
-    ],
+    continueAlone: [...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]), ADD_MEMBERS_NOTE],
+    restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
 }
 
