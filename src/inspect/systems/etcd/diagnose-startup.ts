@@ -39,7 +39,7 @@ const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
 const DATABASE_AHEAD_NOTE =
-  "# Its database is ahead of its log's commit index. With etcd before 3.5.22, or 3.6.0, --force-new-cluster would leave new members without the latest writes.";
+  "# Its database is ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would leave new members without the latest writes.";
 
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
