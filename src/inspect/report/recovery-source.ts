@@ -316,7 +316,7 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
 function isBetterCandidate(one: Candidate, other: Candidate, discardsUncommitted: boolean): boolean {
   const commitLead = one.data.commitIndex - other.data.commitIndex;
   if (discardsUncommitted && commitLead !== 0n) return commitLead > 0n;
-  // A voter can continue with its files, while a learner's must be restored.
+  // A voter can usually continue with its files, while a learner's must always be restored.
   const [isLearner, isOtherLearner] = [one.log.outcome?.isLearner === true, other.log.outcome?.isLearner === true];
   if (isLearner !== isOtherLearner) return isOtherLearner;
   const [isNewest, isOtherNewest] = [one.standing === 'newest', other.standing === 'newest'];

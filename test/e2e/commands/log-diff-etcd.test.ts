@@ -68,26 +68,72 @@ it('restores a database that is ahead of the commit index, because older version
   expect(ahead.stdout).toMatch(/--initial-cluster [^, ]+ .*etcdctl member add.*Writes after entry 61 are lost/s);
 });
 
-it('restores a crashed member of etcd 3.4 with etcdctl, because that version has no etcdutl', async () => {
-  const { cwd, log } = createMembers();
-  unpackFixture('etcd/crashed-3.4.tar.br', cwd);
-  const { stdout } = await log('diff', '--alone', 'crashed');
+it('only warns from etcd 3.6 on, because just one of those releases would diverge', async () => {
+  const { cwd, log } = createMembers('m');
+  const path = join(cwd, 'm/member/snap/db');
+  writeFileSync(path, readFileSync(path, 'latin1').replaceAll('clusterVersion3.5.0', 'clusterVersion3.6.0'), 'latin1');
+  writeFileSync(join(cwd, 'm', WAL), buildLog(61, 60));
 
-  expect(stdout).toContain('etcdctl snapshot restore crashed/member/snap/db --skip-hash-check --data-dir crashed/new');
-  expect(stdout).toContain(' --initial-cluster m2=http://127.0.0.1:47221 ');
-  expect(stdout).not.toContain('etcdutl');
+  expect((await log('diff', '--alone', 'm')).stdout).toMatch(/upgrade etcd first.*--force-new-cluster/s);
+});
+
+function unpackOldMembers() {
+  const members = createMembers();
+  unpackFixture('etcd/old-versions.tar.br', members.cwd);
+  return members;
+}
+
+it.each([
+  ['crashed-3.4', 'm2', /3\.4 has no etcdutl/],
+  ['lease-3.4', 'm1', /3\.4 has no etcdutl/],
+  ['joined-3.5', 'm2', /loses any keys of the v2 API/],
+])('restores %s as the only member, under its own name', async (member, name, note) => {
+  const { stdout } = await unpackOldMembers().log('diff', '--alone', member);
+
+  expect(stdout).not.toMatch(FORCES_NEW_CLUSTER);
+  expect(stdout).toMatch(note);
+  expect(stdout).toMatch(new RegExp(`--name ${name} .* --initial-cluster ${name}=[^,]+ --initial-cluster-token`));
+});
+
+it('ignores the old members that a restore with etcd 3.4 leaves in the database', async () => {
+  const { cwd, log } = unpackOldMembers();
+  writeFileSync(join(cwd, 'restored-3.4', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill('X', 300, 308));
+  expect((await log('verify', 'restored-3.4')).stdout).toMatch(/--initial-cluster m2=[^,]+,m0=[^, ]+ /);
+
+  rmSync(join(cwd, 'restored-3.4/member/wal'), { recursive: true });
+  expect((await log('diff', '--alone', 'restored-3.4')).stderr).toMatch(/--initial-cluster "\$\{CLUSTER:/);
+  expect((await log('verify', 'restored-3.4/member/snap/db')).stdout).toContain('The members are not known.');
 });
 
 it.each([
-  ['k3s', 'var/lib/rancher/k3s/server/db/etcd', 'other', /Restore the database.*--cluster-reset-restore-path=/s],
-  ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', /Check the version.*quorum-restore/s],
-])('warns on %s too if the database is ahead of the commit index', async (_, dataDirectory, marker, advice) => {
+  ['k3s', 'var/lib/rancher/k3s/server/db/etcd', 'other', /upgrade etcd first.*--cluster-reset/s],
+  ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', /upgrade etcd first.*quorum-restore/s],
+])('warns on %s if the database is ahead of the commit index', async (_, dataDirectory, marker, advice) => {
   const { cwd, log } = createMembers(dataDirectory);
   writeFileSync(join(cwd, dataDirectory, WAL), buildLog(61, 60));
   mkdirSync(dirname(join(cwd, marker)), { recursive: true });
   writeFileSync(join(cwd, marker), '');
 
   expect((await log('diff', '--alone', dataDirectory)).stdout).toMatch(advice);
+});
+
+it('warns about old versions if it cannot see the database, as with --wal-dir', async () => {
+  const { cwd, log } = unpackOldMembers();
+  renameSync(join(cwd, 'crashed-3.4/member/wal'), join(cwd, 'wal'));
+
+  expect((await log('diff', '--alone', 'wal')).stdout).toMatch(/upgrade etcd first.*--force-new-cluster/s);
+});
+
+it('advises against a rebuild without a quorum if the damaged database is ahead of the commit index', async () => {
+  const { cwd, log } = unpackOldMembers();
+  const path = join(cwd, 'crashed-3.4/member/snap/db');
+  const keyPage = 3;
+  writeFileSync(path, readFileSync(path).fill(0, keyPage * PAGE_BYTES, (keyPage + 1) * PAGE_BYTES));
+  const [verified, alone] = await Promise.all([log('verify', 'crashed-3.4'), log('diff', '--alone', 'crashed-3.4')]);
+
+  expect(verified.stdout).toMatch(/--alone crashed-3.4` instead: a rebuild would drop.*rebuild its database/s);
+  expect(alone.stdout).toContain('raft log salvage crashed-3.4');
+  expect(alone.stdout).not.toContain('rebuild');
 });
 
 it('rebuilds a damaged database, and says what a lone survivor needs afterwards', async () => {

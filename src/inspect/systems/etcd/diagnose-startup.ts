@@ -39,7 +39,12 @@ const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
 const DATABASE_AHEAD_NOTE =
-  "# Its database is ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would leave new members without the latest writes.";
+  "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
+
+const RESTORE_INSTEAD_NOTE =
+  '# Restore the database instead. The cluster gets a new ID, and loses any keys of the v2 API. The old files are kept.';
+
+const UPGRADE_FIRST_NOTE = '# If you run one of those versions, upgrade etcd first.';
 
 /** Matches a `wal` outside `member`, as after a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
@@ -64,7 +69,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const isLearner = context.self?.isLearner === true;
   const asOnlyMember = {
     appliedIndex,
-    commands: isLearner ? listLearnerRecovery(context) : listVoterRecovery(context),
+    commands: isLearner ? listLearnerRecovery(context) : listVoterRecovery(context, log),
   };
   const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
@@ -183,15 +188,22 @@ function listLearnerRecovery(context: AdviceContext): readonly string[] {
 }
 
 /**
- * After a crash, the log's commit index trails the database. Older versions then force a new cluster by dropping
- * applied entries from the log, and the files do not show the patch version. A restore is safe with every version.
+ * After a crash, the log's commit index trails the database, and older versions force a new cluster by dropping applied
+ * entries from the log. The files do not show the patch version, so a restore is preferred where most releases do that.
  */
-function listVoterRecovery(context: AdviceContext): readonly string[] {
+function listVoterRecovery(context: AdviceContext, log: CheckedLog): readonly string[] {
   const { continueAlone, restoreAlone } = buildProcedures(context);
-  if ((context.database?.consistentIndex ?? 0) <= context.commitIndex) return continueAlone;
-  return restoreAlone !== undefined && canRestoreAllCommits(context)
-    ? [`${DATABASE_AHEAD_NOTE} Restore the database instead.`, ...restoreAlone]
-    : [`${DATABASE_AHEAD_NOTE} Check the version first.`, ...continueAlone];
+  if (!mayDatabaseBeAhead(context, log)) return continueAlone;
+  const isOldVersion = /^3\.[45]\./.test(context.database?.clusterVersion ?? '');
+  return isOldVersion && restoreAlone !== undefined && canRestoreAllCommits(context)
+    ? [DATABASE_AHEAD_NOTE, RESTORE_INSTEAD_NOTE, ...restoreAlone]
+    : [DATABASE_AHEAD_NOTE, UPGRADE_FIRST_NOTE, ...continueAlone];
+}
+
+function mayDatabaseBeAhead({ database, commitIndex }: AdviceContext, { last }: CheckedLog): boolean {
+  // etcd 3.4 stores leases and members without advancing the database's index.
+  const isIndexKnown = database !== undefined && !database.clusterVersion.startsWith('3.4.');
+  return (isIndexKnown ? database.consistentIndex : (last?.index ?? 0)) > commitIndex;
 }
 
 function canRestoreAllCommits(context: AdviceContext): boolean {
@@ -213,16 +225,26 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
   if (rebuild === undefined || !log.ok || !files?.canRebuild || files.wal.selfRemovalIndex > 0) return [];
   const { database, starts } = files;
   if (database?.ok && starts.every(({ snapshotIndex }) => snapshotIndex <= database.consistentIndex)) return [];
-  const quorumStep = `If quorum is permanently lost, the rebuild does not restore it. Stop etcd again, and run \`raft log diff --alone ${context.dataDirectory}\`.`;
   const needsQuorum = context.members.length !== 1 && (log.last?.index ?? 0n) > log.committedThrough;
   const loss = needsQuorum
     ? `Entries after ${log.committedThrough} are applied only once it has a quorum`
     : 'No writes are lost';
-  return [
+  const rebuildSteps = [
     `Its log is intact from entry 1, so let etcd rebuild its database from it. ${loss}:`,
     ...indent(rebuild),
-    ...(context.members.length === 1 ? [] : [quorumStep]),
   ];
+  if (context.members.length === 1) return rebuildSteps;
+  const diffCommand = `\`raft log diff --alone ${context.dataDirectory}\``;
+  // Without a quorum, a rebuild stops at the log's commit index, while a salvage keeps what the database had applied.
+  return (database?.consistentIndex ?? 0) > context.commitIndex
+    ? [
+        `If quorum is permanently lost, run ${diffCommand} instead: a rebuild would drop the latest writes.`,
+        ...rebuildSteps,
+      ]
+    : [
+        ...rebuildSteps,
+        `If quorum is permanently lost, the rebuild does not restore it. Stop etcd again, and run ${diffCommand}.`,
+      ];
 }
 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {

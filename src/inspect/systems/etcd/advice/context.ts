@@ -42,7 +42,7 @@ export async function collectAdviceContext(
 ): Promise<AdviceContext> {
   const id = log && findFact(log.facts, 'member');
   const isSelf = (member: ForeignMember) => member.id === id;
-  const databaseMembers = database?.members ?? [];
+  const databaseMembers = await addMissingNames(discardIfStale(database?.members ?? []), log);
   const knownMembers =
     log === undefined || (database?.isReadable === true && databaseMembers.some(isSelf))
       ? databaseMembers
@@ -68,6 +68,28 @@ export async function collectAdviceContext(
     salvageSource: isCopy ? quoteShellArg(files.directory) : dataDirectory,
     databaseCopy: isCopy ? quoteShellArg(`${files.absoluteDirectory.replace(/\/[^/]*$/, '')}/snap/db`) : undefined,
   };
+}
+
+/**
+ * Returns no members if two of them share a URL. A restore with the etcdctl of 3.4 leaves the old cluster's members in
+ * the database, and nothing there tells them from the current ones.
+ */
+export function discardIfStale(members: readonly ForeignMember[]): readonly ForeignMember[] {
+  const urls = members.flatMap(({ peerUrls = [], isRemoved }) => (isRemoved ? [] : peerUrls));
+  return new Set(urls).size < urls.length ? [] : members;
+}
+
+/** In some releases of 3.5, a member that joined through a snapshot has its name only in the log. */
+async function addMissingNames(
+  members: readonly ForeignMember[],
+  log: CheckedLog | undefined,
+): Promise<readonly ForeignMember[]> {
+  if (log === undefined || members.every(({ name, isRemoved }) => name !== undefined || isRemoved)) return members;
+  const loggedMembers = await log.readMembers();
+  return members.map((member) => {
+    const name = member.name ?? loggedMembers.get(member.id)?.name;
+    return name === undefined ? member : { ...member, name };
+  });
 }
 
 /** Joins commands, one per line, so that a command that fails stops the later ones. */

@@ -21,7 +21,7 @@ export interface Procedures {
   readonly rebuild?: readonly string[];
   /** Makes an intact member the only one of its cluster. */
   readonly continueAlone: readonly string[];
-  /** Bootstraps a cluster of this member alone from its database. Undefined where only a backup can be restored. */
+  /** Bootstraps a cluster of this member alone from its database. Undefined where a distribution manages etcd. */
   readonly restoreAlone?: readonly string[];
 }
 
@@ -50,14 +50,6 @@ export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rk
   const directory = quoteShellArg(`${root}${databaseDirectory}/etcd`);
   // The name of a member is that of its node and a random suffix.
   const node = quoteOrRequire(self?.name?.replace(/-[0-9a-f]{8}$/, ''), 'NODE', 'the name of this node');
-  const restore = [
-    stopOthers,
-    ...whileStopped([
-      ...(restoresBackup ? [] : [appendHash]),
-      `${reset} --cluster-reset-restore-path=${backup}`,
-      start,
-    ]),
-  ];
   return {
     rejoin: [
       '# kubectl must reach another server. Deleting the node removes its etcd member and its labels.',
@@ -67,8 +59,14 @@ export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rk
       ]),
       `# Set "server:" in /etc/rancher/${kind}/config.yaml to another server, or this one starts empty. Then: ${start}`,
     ],
-    restore,
-    restoreAlone: restore,
+    restore: [
+      stopOthers,
+      ...whileStopped([
+        ...(restoresBackup ? [] : [appendHash]),
+        `${reset} --cluster-reset-restore-path=${backup}`,
+        start,
+      ]),
+    ],
     restoresBackup,
     rebuild: whileStopped([formatMoveStateAside(context), start]),
     continueAlone: [stopOthers, ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, reset, start])],

@@ -9,6 +9,7 @@ import type { EtcdDatabaseReport } from '../replay/database.ts';
 import {
   type AdviceContext,
   chainAfterChecks,
+  discardIfStale,
   formatAwaitExit,
   formatEtcdctl,
   formatMoveStateAside,
@@ -18,7 +19,11 @@ import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } fro
 /** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
 const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 
-const OTHER_MEMBERS_NOTE = '# Do the same on each member, from the same file, with its own name and URL.';
+const OTHER_MEMBERS_NOTE =
+  '# Do the same on each member, from the same file, with its name and URL from --initial-cluster.';
+
+/** The etcdctl of 3.4 can restore too, but it leaves the old members in the database. */
+const ETCDUTL_NOTE = '# etcd 3.4 has no etcdutl. Get it from a 3.5 release: https://github.com/etcd-io/etcd/releases';
 
 const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
@@ -44,23 +49,24 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'the ID of this member in etcdctl member list');
   const restoresBackup = database?.isReadable !== true;
   const databasePath = context.databaseCopy ?? `${dataDirectory}/member/snap/db`;
-  const source = restoresBackup ? requireVariable('BACKUP', 'the backup file') : `${databasePath} --skip-hash-check`;
-  const bumpsRevision = restoresBackup || manifest || database.isKubernetes;
-  // etcd 3.4 has no etcdutl. Its etcdctl can restore, but older ones cannot bump the revision.
-  const tool = !bumpsRevision && database.clusterVersion.startsWith('3.4.') ? 'etcdctl' : 'etcdutl';
-  const restoreCluster = (newMembers: readonly ForeignMember[]) =>
-    whileStopped([
-      `${tool} snapshot restore ${source}${bumpsRevision ? BUMP_REVISION_FLAGS : ''} --data-dir ${newDirectory} \\`,
+  const source = restoresBackup
+    ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
+    : `${databasePath} --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+  const restoreCluster = (newMembers: readonly ForeignMember[]) => [
+    ...(database?.clusterVersion.startsWith('3.4.') ? [ETCDUTL_NOTE] : []),
+    ...whileStopped([
+      `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers)}`,
       `chown -R --reference=${dataDirectory} ${newDirectory}`,
       `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
       ...start,
-    ]);
+    ]),
+  ];
   // The restore replaces `member/snap/db`. A member that restored the new file would bump the revision a second time.
   const otherMembersNote =
     restoresBackup || context.databaseCopy !== undefined
       ? OTHER_MEMBERS_NOTE
-      : `# The original database is now ${oldDirectory.split('/').at(-1)}/snap/db. Do the same on each member, from that file, with its own name and URL.`;
+      : `# The original database is now ${oldDirectory.split('/').at(-1)}/snap/db. Do the same on each member, from that file, with its name and URL from --initial-cluster.`;
   // An earlier paste may have removed the member, and then failed to add it.
   const remove = `{ ! ${etcdctl} member list | grep -q ${id} || ${etcdctl} member remove ${id}; }`;
   return {
@@ -129,7 +135,9 @@ function formatInitialCluster(members: readonly ForeignMember[]): string {
 
 /** The new token gives the restored cluster new IDs, so that a member that still has the old data cannot join it. */
 function formatMemberFlags(self: ForeignMember | undefined, members: readonly ForeignMember[]): string {
-  const { name, peerUrls } = quoteMember(self);
+  const { peerUrls } = quoteMember(self);
+  const listedName = self?.name ?? (self?.peerUrls && self.id);
+  const name = quoteOrRequire(listedName, 'MEMBER_NAME', 'the name of this member in --initial-cluster');
   const cluster = quoteOrRequire(formatInitialCluster(members), 'CLUSTER', 'NAME=URL of each member');
   const token = quoteShellArg(['restored', ...members.map(({ id }) => id).sort()].slice(0, 2).join('-'));
   return `--name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${cluster} --initial-cluster-token ${token}`;
@@ -182,8 +190,9 @@ export function formatSalvagedRestore(path: string, members: readonly ForeignMem
 
 function formatFileRestore(
   source: string,
-  { isKubernetes, members }: Pick<EtcdDatabaseReport, 'isKubernetes' | 'members'>,
+  { isKubernetes, members: storedMembers }: Pick<EtcdDatabaseReport, 'isKubernetes' | 'members'>,
 ): readonly string[] {
+  const members = discardIfStale(storedMembers);
   const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
   if (members.length === 0) return [command, `  ${UNKNOWN_MEMBERS_NOTE}`];
   const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`];
