@@ -95,6 +95,15 @@ it.each([
   expect(stdout).toMatch(new RegExp(`--name ${name} .* --initial-cluster ${name}=[^,]+ --initial-cluster-token`));
 });
 
+it('restores a member under its ID if no file shows its name', async () => {
+  const { cwd, log } = unpackOldMembers();
+  const path = join(cwd, 'joined-3.5', WAL);
+  const bytes = readFileSync(path);
+  writeFileSync(path, bytes.fill('X', bytes.indexOf('m2'), bytes.indexOf('m2') + 2));
+
+  expect((await log('verify', 'joined-3.5')).stdout).toMatch(/--name (3fa50c82611c4e44) .* --initial-cluster \1=/);
+});
+
 it('ignores the old members that a restore with etcd 3.4 leaves in the database', async () => {
   const { cwd, log } = unpackOldMembers();
   writeFileSync(join(cwd, 'restored-3.4', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill('X', 300, 308));
