@@ -106,12 +106,27 @@ it('restores a member under its ID if no file shows its name', async () => {
 
 it('ignores the old members that a restore with etcd 3.4 leaves in the database', async () => {
   const { cwd, log } = unpackOldMembers();
-  writeFileSync(join(cwd, 'restored-3.4', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill('X', 300, 308));
-  expect((await log('verify', 'restored-3.4')).stdout).toMatch(/--initial-cluster m2=[^,]+,m0=[^, ]+ /);
+  // The log loses its end, including the entry that added the second member.
+  writeFileSync(join(cwd, 'restored-3.4', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill(0, 1024));
+  const { stdout } = await log('verify', 'restored-3.4');
+  expect(stdout).toMatch(/Replace this one.*member add m2 .*--initial-cluster "\$\{CLUSTER:/s);
+  expect(stdout).not.toContain('It is the only member');
 
   rmSync(join(cwd, 'restored-3.4/member/wal'), { recursive: true });
   expect((await log('diff', '--alone', 'restored-3.4')).stderr).toMatch(/--initial-cluster "\$\{CLUSTER:/);
   expect((await log('verify', 'restored-3.4/member/snap/db')).stdout).toContain('The members are not known.');
+});
+
+it("leaves kubeadm's --initial-cluster to the operator if the members are unknown", async () => {
+  const { cwd, log } = unpackOldMembers();
+  cpSync(join(cwd, 'restored-3.4'), join(cwd, 'var/lib/etcd'), { recursive: true });
+  writeFileSync(join(cwd, 'var/lib/etcd', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill(0, 1024));
+  mkdirSync(join(cwd, 'etc/kubernetes/manifests'), { recursive: true });
+  writeFileSync(join(cwd, 'etc/kubernetes/manifests/etcd.yaml'), '');
+  const { stdout } = await log('verify', 'var/lib/etcd');
+
+  expect(stdout).toMatch(/Set --initial-cluster in \S+ to the value above/);
+  expect(stdout).not.toContain('--initial-cluster=');
 });
 
 it.each([

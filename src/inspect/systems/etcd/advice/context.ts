@@ -42,12 +42,14 @@ export async function collectAdviceContext(
 ): Promise<AdviceContext> {
   const id = log && findFact(log.facts, 'member');
   const isSelf = (member: ForeignMember) => member.id === id;
-  const databaseMembers = await addMissingNames(discardIfStale(database?.members ?? []), log);
+  const databaseMembers = await addMissingNames(database?.members ?? [], log);
   const knownMembers =
     log === undefined || (database?.isReadable === true && databaseMembers.some(isSelf))
       ? databaseMembers
       : [...(await log.readMembers()).values()];
-  const members = (knownMembers.length > 0 ? knownMembers : databaseMembers).filter(({ isRemoved }) => !isRemoved);
+  const listedMembers = knownMembers.length > 0 ? knownMembers : databaseMembers;
+  // The log cannot replace a stale list: if it lost a membership change, this member could seem to be the only one.
+  const members = discardIfStale(listedMembers.filter(({ isRemoved }) => !isRemoved));
   const onlyMember = members.length === 1 ? members[0] : undefined;
   const path = [files.directory, files.absoluteDirectory].find((path) => MEMBER_SUBDIRECTORY_PATTERN.test(path));
   const dataDirectory =

@@ -106,6 +106,7 @@ function controlStaticPod(manifestPath: string, { self, members }: AdviceContext
   const manifest = quoteShellArg(manifestPath);
   const parked = quoteShellArg(getParkedPath(manifestPath));
   const start = `mv ${parked} ${manifest}`;
+  const manualStart = `Set --initial-cluster in ${parked} to the value above. Then run: ${start}`;
   const setFlag = (flag: string, value: string) => {
     const script = `/- --${flag}=/d; s|^\\( *- \\)--data-dir=.*|&\\n\\1--${flag}=${value.replaceAll(/[\\&|\n]/g, '\\$&')}|`;
     return `sed -i ${quoteShellArg(script)} ${parked}`;
@@ -116,7 +117,10 @@ function controlStaticPod(manifestPath: string, { self, members }: AdviceContext
     ],
     stop: [`{ test ! -e ${manifest} || mv ${manifest} ${parked}; }`],
     start: [start],
-    join: [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
+    join:
+      members.length === 0
+        ? [setFlag('initial-cluster-state', 'existing'), `echo ${quoteShellArg(manualStart)}`]
+        : [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
     force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd is serving`],
   };
 }
