@@ -71,8 +71,8 @@ await withCluster(3, async ({ dir, leaderUrl }) => {
     'A million writes while one of three nodes is down',
     [
       { title: 'writes per second', series: [{ name: 'cluster', values: rate }] },
-      { title: 'disk, MiB', series: series(({ disk }) => disk) },
-      { title: 'memory, MiB', series: series(({ memory }) => memory) },
+      { title: 'disk (MiB)', series: series(({ disk }) => disk) },
+      { title: 'memory (MiB)', series: series(({ memory }) => memory) },
     ],
     [
       { at: returnedS ?? 0, text: `${away.name} starts` },

@@ -90,7 +90,7 @@ function compareLibraries(): Promise<void> {
     await compareThroughput((system, load) => loads[system].run(load), LEVELS, settings);
     const rounds = await alternate(settings.rounds, (system) => loads[system].timeFirstCalls(FIRST_CALLS));
     printHeader();
-    printRow([`${FIRST_CALLS} concurrent first writes of a new client, ms`, ...formatMedians(rounds, (ms) => ms)]);
+    printRow([`${FIRST_CALLS} concurrent first writes of a new client (ms)`, ...formatMedians(rounds, (ms) => ms)]);
   });
 }
 
@@ -125,9 +125,9 @@ function compareIdle(): Promise<void> {
       return readRssMib((await clusters[system].waitForLeader()).pid);
     });
     printHeader();
-    printRow(['CPU of three idle nodes, % of a core', ...formatMedians(idle, ({ cpuPercent }) => cpuPercent, 1)]);
-    printRow(['RSS of the idle leader, MiB', ...formatMedians(idle, ({ rssMib }) => rssMib)]);
-    printRow(['RSS of the leader after load, MiB', ...formatMedians(loaded, (rssMib) => rssMib)]);
+    printRow(['CPU of three idle nodes (% of a core)', ...formatMedians(idle, ({ cpuPercent }) => cpuPercent, 1)]);
+    printRow(['RSS of the idle leader (MiB)', ...formatMedians(idle, ({ rssMib }) => rssMib)]);
+    printRow(['RSS of the leader after load (MiB)', ...formatMedians(loaded, (rssMib) => rssMib)]);
   });
 }
 
@@ -152,7 +152,7 @@ async function compareColdStart(): Promise<void> {
     return { startMs, rates: await measureFirstSeconds(cluster) };
   });
   printHeader();
-  printRow(['from process start to the first write, ms', ...formatMedians(rounds, ({ startMs }) => startMs)]);
+  printRow(['from process start to the first write (ms)', ...formatMedians(rounds, ({ startMs }) => startMs)]);
   for (let i = 0; i < COLD_SECONDS; i++)
     printRow([`writes in second ${i + 1}`, ...formatMedians(rounds, ({ rates }) => rates[i] ?? Number.NaN)]);
 }
@@ -184,7 +184,7 @@ async function compareFailover(): Promise<void> {
     await warmUp((system, load) => runServerLoad(clusters[system], load), settings);
     const rounds = await alternate(settings.rounds, (system) => timeFailover(clusters[system]));
     printHeader();
-    printRow(['time without an accepted write, ms', ...formatMedians(rounds, (ms) => ms)]);
+    printRow(['time without an accepted write (ms)', ...formatMedians(rounds, (ms) => ms)]);
   });
 }
 

@@ -55,7 +55,7 @@ it('the table of metrics in docs/reference/output.md has every metric that a nod
 
 /** A limit as docs/reference/output.md writes it. */
 function written(name: string, value: number): string {
-  if (name.endsWith('_MS')) return `${value / 1000} s`;
+  if (/_MS(_|$)/.test(name)) return `${value / 1000} s`;
   if (!name.includes('_BYTES_')) return value.toLocaleString('en');
   return value % 2 ** 20 === 0 ? `${value / 2 ** 20} MiB` : `${value / 2 ** 10} KiB`;
 }
