@@ -60,7 +60,7 @@ export function renderChaosSummary(report: ChaosReport): string {
 }
 
 function describeLongGap(gapMs: number): string {
-  return `WARNING: Writes were impossible for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
+  return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
 }
 
 function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {

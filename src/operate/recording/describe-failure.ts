@@ -115,11 +115,11 @@ function describeGapOutcome(
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const refusedMs = sum(refusedSpans.filter((each) => overlaps(each, gap)).map((each) => each.toMs - each.fromMs));
   const isPartlyUnknown = unknownSpans.some((each) => overlaps(each, gap));
-  const refusal = `Writes were impossible for${isStartUnknown || isPartlyUnknown ? ' at least' : ''}`;
+  const refusal = `Writes were unavailable for${isStartUnknown || isPartlyUnknown ? ' at least' : ''}`;
   if (previousLeader === undefined && nextLeader === undefined)
     return `${refusal} ${formatPreciseDuration(toMs - fromMs)}.`;
   if (nextLeader === undefined)
-    return refusedMs === 0 ? 'There has been no leader since then.' : 'Writes have been impossible since then.';
+    return refusedMs === 0 ? 'There has been no leader since then.' : 'Writes have been unavailable since then.';
   const { name } = nextLeader;
   const verb =
     previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';

@@ -274,7 +274,7 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
     sentences.push(
       `For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, write availability is unknown.`,
     );
-  if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were impossible.');
+  if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were unavailable.');
   sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
   const unobservedMs = sum(findUnobservedSpans(overviews).map(getDurationMs));
   if (unobservedMs > 0) sentences.push(`Nothing was recorded for ${formatPreciseDuration(unobservedMs)} of that time.`);
@@ -291,7 +291,7 @@ function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boole
     return `${hasUnknownSpans || isLowerBound ? 'As far as is known, writes' : 'Writes'} were always possible.`;
   const total = `${isLowerBound ? 'at least ' : ''}${formatPreciseDuration(sum(durationsMs))}`;
   const longestNote = isLowerBound ? '' : `, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
-  return `Writes were impossible for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
+  return `Writes were unavailable for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
 }
 
 function describeLeaderChanges(leadershipCount: number): string {

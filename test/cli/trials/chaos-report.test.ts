@@ -25,11 +25,11 @@ it.each<[string, Partial<ChaosReport>]>([
   expect(render(change).at(-1)).toContain(verdict);
 });
 
-it('warns only if writes were impossible for long', () => {
+it('warns only if writes were unavailable for long', () => {
   expect(render({}).join()).not.toContain('WARNING');
   const violation = { kind: 'liveness', detail: 'node1 exited.', operations: [] } as const;
   expect(render({ longestGap: { ms: 24_000, after: 'x' }, violation }).join()).not.toContain('WARNING');
   expect(render({ longestGap: { ms: 24_000, after: 'x' } }).at(-2)).toMatch(
-    /^WARNING: Writes were impossible for 24\.0 s/,
+    /^WARNING: Writes were unavailable for 24\.0 s/,
   );
 });

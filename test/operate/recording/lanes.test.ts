@@ -72,7 +72,7 @@ describe('a restart between two polls', () => {
 
     expect(lanes[0]).toEqual(['leader 0-2700', 'restarted 2700-4000', 'no-contact 4000-4200', 'follower 4200-16000']);
     expect(story).toEqual([
-      'node1 (the leader) restarted after at most 1.3 s of downtime. Writes were impossible for 0.3 s, until node2 took over.',
+      'node1 (the leader) restarted after at most 1.3 s of downtime. Writes were unavailable for 0.3 s, until node2 took over.',
     ]);
   });
 
@@ -82,10 +82,10 @@ describe('a restart between two polls', () => {
       buildLaterPoll(8_000, '1', 4_700, { leaderlessMs: 700 }),
     ]);
 
-    expect(headline).toContain('Writes were impossible for at least 0.7 s.');
+    expect(headline).toContain('Writes were unavailable for at least 0.7 s.');
     expect(lanes[0]).toEqual(['leader 0-4000', 'restarted 4000-4000', 'no-contact 4000-4700', 'leader 4700-8000']);
     expect(story).toEqual([
-      'node1 (the leader) restarted after an unknown downtime. Writes were impossible for at least 0.7 s, until node1 was re-elected.',
+      'node1 (the leader) restarted after an unknown downtime. Writes were unavailable for at least 0.7 s, until node1 was re-elected.',
     ]);
   });
 
@@ -142,7 +142,7 @@ describe('a time without polls', () => {
       ...listSeconds(60, 65).map((atMs) => buildPollAfterElection(atMs, '2', 50_300, events)),
     ]);
 
-    expect(headline).toMatch(/^Writes were impossible for 0\.3 s\./);
+    expect(headline).toMatch(/^Writes were unavailable for 0\.3 s\./);
   });
 
   it('does not hide the outage around it', () => {
@@ -164,9 +164,9 @@ describe('a time without polls', () => {
       ...listSeconds(61, 65).map((atMs) => buildPollAfterElection(atMs, '2', 60_500, [])),
     ]);
 
-    expect(headline).toMatch(/^Writes were impossible for at least 50 s in total\./);
+    expect(headline).toMatch(/^Writes were unavailable for at least 50 s in total\./);
     expect(story).toContain(
-      'node1 lost its leadership. Writes were impossible for at least 50 s, until node2 took over.',
+      'node1 lost its leadership. Writes were unavailable for at least 50 s, until node2 took over.',
     );
   });
 });

@@ -132,7 +132,7 @@ describe('the story of a recording', () => {
 
     expect(story).toEqual([
       'The recording starts with 3 nodes. node1 is the leader.',
-      'node2 and node3 were down for 1.0 s. Writes were impossible for 1.0 s.',
+      'node2 and node3 were down for 1.0 s. Writes were unavailable for 1.0 s.',
       'The recording ends. All 3 nodes are running and up to date. Writes are accepted.',
     ]);
   });
@@ -168,7 +168,7 @@ describe('the story of a recording', () => {
     const story = storyFor([second(0), second(1), ...[2, 3, 4, 5].map((at) => withoutNode1(at)), withoutNode1(6, [])]);
 
     expect(story[1]).toBe(
-      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Writes were impossible for 0.5 s, until node2 took over.',
+      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Writes were unavailable for 0.5 s, until node2 took over.',
     );
   });
 
@@ -213,9 +213,9 @@ describe('the story of a recording', () => {
     const overviews = [second(0), second(1), { ...second(10), events }, { ...second(11), events }];
     const { lanes } = buildRecordedTimeline(1_000, overviews);
 
-    expect(buildHeadline(lanes, overviews)).toMatch(/^Writes were impossible for 7\.0 s\. The leader did not change/);
+    expect(buildHeadline(lanes, overviews)).toMatch(/^Writes were unavailable for 7\.0 s\. The leader did not change/);
     expect(buildNarrative(lanes, overviews)[2]?.text).toBe(
-      'node1, node2 and node3 were paused for 7.0 s. Writes were impossible for 7.0 s.',
+      'node1, node2 and node3 were paused for 7.0 s. Writes were unavailable for 7.0 s.',
     );
   });
 
@@ -253,7 +253,7 @@ describe('the story of a recording', () => {
     ].map(headlineFor);
 
     expect(idle).toBe('Writes were always possible. The leader did not change in 9 s.');
-    expect(refused).toBe('Writes were impossible for 10 s. The leader did not change in 11 s.');
+    expect(refused).toBe('Writes were unavailable for 10 s. The leader did not change in 11 s.');
     expect(unknown).toMatch(
       /^As far as is known, writes were always possible\. For 9\.0 s, write availability is unknown\./,
     );
@@ -278,10 +278,10 @@ it.each(['majority-paused', 'majority-paused-between-polls'])(
   async (name) => {
     const { headline, story } = await buildFixturePage(name);
 
-    expect(headline).toMatch(/^Writes were impossible for 4\.[01] s\./);
+    expect(headline).toMatch(/^Writes were unavailable for 4\.[01] s\./);
     expect(story.slice(1, -1)).toEqual([
       expect.stringMatching(
-        /^node1 and node3 were paused for 4\.2 s\. Writes were impossible for 4\.[01] s, until node1 took/,
+        /^node1 and node3 were paused for 4\.2 s\. Writes were unavailable for 4\.[01] s, until node1 took/,
       ),
     ]);
   },
@@ -300,7 +300,7 @@ it('reports an outage of etcd that only the last poll saw', async () => {
     nodes,
   } as const;
 
-  expect(buildPageData(header, [first, last]).headline).toMatch(/^Writes were impossible for 5\.0 s\./);
+  expect(buildPageData(header, [first, last]).headline).toMatch(/^Writes were unavailable for 5\.0 s\./);
 });
 
 it('claims no outage for an election of etcd that no poll saw', async () => {
@@ -323,7 +323,7 @@ describe('a real recording of a killed, a paused and an isolated leader', () => 
     const { lanes, overviews } = await readThreeFaults();
 
     expect(buildNarrative(lanes, overviews)[3]?.text).toMatch(
-      /^node1 and node3 \(the leader\) were cut off .* Writes were impossible for 0\.3 s, until node4 took over\.$/,
+      /^node1 and node3 \(the leader\) were cut off .* Writes were unavailable for 0\.3 s, until node4 took over\.$/,
     );
   });
 
@@ -343,10 +343,10 @@ describe('a real recording of raft chaos', () => {
     expect(story.slice(story.indexOf('node3 became a voter.') + 1, -1)).toEqual([
       'node1 took over from node2. Writes were still possible.',
       'Fault: node1 is killed.',
-      'node1 (the leader) was down for 2.6 s. Writes were impossible for 0.5 s, until node3 took over.',
+      'node1 (the leader) was down for 2.6 s. Writes were unavailable for 0.5 s, until node3 took over.',
       'node2 took over from node3. Writes were still possible.',
       'Fault: node2 is paused.',
-      'node2 (the leader) was paused for 1.7 s. Writes were impossible for 0.4 s, until node1 took over.',
+      'node2 (the leader) was paused for 1.7 s. Writes were unavailable for 0.4 s, until node1 took over.',
       'Fault: node3 is cut off.',
       'node3 was cut off from the other 2 nodes for 1.1 s. The others still accepted writes.',
       'Fault injection ends.',
@@ -358,10 +358,10 @@ describe('a real recording of raft chaos', () => {
     const findEffect = (fault: string) => story[story.indexOf(`Fault: ${fault}.`) + 1];
 
     expect(findEffect('node3 is cut off')).toBe(
-      'node3 (the leader) was cut off from the other 2 nodes for 2.7 s. Writes were impossible for 0.3 s, until node1 took over.',
+      'node3 (the leader) was cut off from the other 2 nodes for 2.7 s. Writes were unavailable for 0.3 s, until node1 took over.',
     );
     expect(findEffect('node3 can only receive')).toBe(
-      'node3 stepped down: another node is in a newer term. Writes were impossible for 0.4 s, until node2 took over.',
+      'node3 stepped down: another node is in a newer term. Writes were unavailable for 0.4 s, until node2 took over.',
     );
   });
 

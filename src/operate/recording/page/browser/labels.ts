@@ -21,7 +21,7 @@ export const PHASE_LABELS: Readonly<Record<RecordedPhase, PhaseLabel>> = {
   starting: { name: 'starting', symbol: '…' },
 };
 
-export const WRITES_REFUSED_LABEL = 'writes impossible';
+export const WRITES_REFUSED_LABEL = 'writes unavailable';
 export const WRITES_UNKNOWN_LABEL = 'unknown whether writes were possible';
 
 /** Formats the time of day at `offsetMs` after the start of the recording, in the recording's time zone. */
