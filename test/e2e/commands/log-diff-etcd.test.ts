@@ -117,6 +117,18 @@ it('ignores the old members that a restore with etcd 3.4 leaves in the database'
   expect((await log('verify', 'restored-3.4/member/snap/db')).stdout).toContain('The members are not known.');
 });
 
+it('never restores unknown members under a token that an earlier restore may have used', async () => {
+  const { cwd, log } = unpackOldMembers();
+  writeFileSync(join(cwd, 'restored-3.4', WAL), readFileSync(join(cwd, 'restored-3.4', WAL)).fill(0, 1024));
+  expect((await log('verify', 'restored-3.4')).stdout).toMatch(
+    /, cluster (\w+),.*--initial-cluster-token restored-\1 /s,
+  );
+
+  rmSync(join(cwd, 'restored-3.4/member/wal'), { recursive: true });
+  expect((await log('diff', '--alone', 'restored-3.4')).stderr).toMatch(/--initial-cluster-token "\$\{TOKEN:/);
+  expect((await log('verify', 'restored-3.4/member/snap/db')).stdout).toContain('add an --initial-cluster-token');
+});
+
 it("leaves kubeadm's --initial-cluster to the operator if the members are unknown", async () => {
   const { cwd, log } = unpackOldMembers();
   cpSync(join(cwd, 'restored-3.4'), join(cwd, 'var/lib/etcd'), { recursive: true });

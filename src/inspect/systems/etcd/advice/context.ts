@@ -18,6 +18,8 @@ const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl|kubectl|openssl|k
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
   readonly database: EtcdDatabaseReport | undefined;
+  /** Undefined without a log, because only the log records it. */
+  readonly clusterId: string | undefined;
   /** The index up to which the log shows entries as committed; 0 without a log. */
   readonly commitIndex: number;
   /** This member. Undefined for one of several that has lost its log, because only the log records the ID. */
@@ -61,6 +63,7 @@ export async function collectAdviceContext(
   return {
     installation: await findInstallationOfFiles(files),
     database,
+    clusterId: log && findFact(log.facts, 'cluster'),
     commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
     members,

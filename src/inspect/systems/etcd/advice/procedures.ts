@@ -29,7 +29,7 @@ const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
 
 const UNKNOWN_MEMBERS_NOTE =
-  '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost.';
+  '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost. Also add an --initial-cluster-token that this cluster has never used, or a member with the old data could join it.';
 
 export function buildProcedures(context: AdviceContext): Procedures {
   const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
@@ -56,7 +56,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
     ...(database?.clusterVersion.startsWith('3.4.') ? [ETCDUTL_NOTE] : []),
     ...whileStopped([
       `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
-      `  ${formatMemberFlags(self, newMembers)}`,
+      `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
       `chown -R --reference=${dataDirectory} ${newDirectory}`,
       `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
       ...start,
@@ -137,13 +137,29 @@ function formatInitialCluster(members: readonly ForeignMember[]): string {
   return members.flatMap(({ id, name = id, peerUrls = [] }) => peerUrls.map((url) => `${name}=${url}`)).join(',');
 }
 
-/** The new token gives the restored cluster new IDs, so that a member that still has the old data cannot join it. */
-function formatMemberFlags(self: ForeignMember | undefined, members: readonly ForeignMember[]): string {
+/**
+ * A new token gives the restored cluster new IDs, so that a member that still has the old data cannot join it. The
+ * token contains one of the current IDs, so every member gets the same one, and the previous restore cannot have used it.
+ */
+function formatMemberFlags(
+  self: ForeignMember | undefined,
+  members: readonly ForeignMember[],
+  clusterId?: string,
+): string {
   const { peerUrls } = quoteMember(self);
   const listedName = self?.name ?? (self?.peerUrls && self.id);
   const name = quoteOrRequire(listedName, 'MEMBER_NAME', 'the name of this member in --initial-cluster');
-  const cluster = quoteOrRequire(formatInitialCluster(members), 'CLUSTER', 'NAME=URL of each member');
-  const token = quoteShellArg(['restored', ...members.map(({ id }) => id).sort()].slice(0, 2).join('-'));
+  const cluster = quoteOrRequire(
+    formatInitialCluster(members),
+    'CLUSTER',
+    'the comma-separated NAME=PEER_URL of each member',
+  );
+  const currentId = members.map(({ id }) => id).sort()[0] ?? clusterId;
+  const token = quoteOrRequire(
+    currentId && `restored-${currentId}`,
+    'TOKEN',
+    'a token that this cluster has never used, the same on each member',
+  );
   return `--name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${cluster} --initial-cluster-token ${token}`;
 }
 
