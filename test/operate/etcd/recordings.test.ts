@@ -117,6 +117,16 @@ describe('the commands for a recorded cluster', () => {
     ]);
   });
 
+  it("only clear a removed member's alarm, unless another member is full", async () => {
+    const edit = (text: string) => text.replaceAll(/memberID:\d+/g, 'memberID:1');
+    const [freed] = (await recordedOverview('3.6-nospace-freed', { edit })).problems;
+    expect(freed?.message).toContain('although every member has space');
+    expect(freed?.suggestions).toEqual([expect.stringMatching(/ alarm disarm$/)]);
+
+    const [full] = (await recordedOverview('nospace', { edit })).problems;
+    expect(full?.suggestions[0]).toContain('compact --physical');
+  });
+
   it('replace a member whose data differs, then accept writes again', async () => {
     expect(await commandsFor('corrupt-alarm')).toEqual([
       `${at(1, 2, 3)} endpoint hashkv   # compares them`,

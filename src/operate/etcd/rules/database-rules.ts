@@ -34,15 +34,21 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   if (alarmedMembers === undefined) return [];
   const disarmSuggestion = context.etcdctl(pickCommandTarget(observation), 'alarm disarm');
   const isAnyStillFull = observation.running.some((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
-  const isSizeKnown = alarmedMembers.filter(isMemberRunning).some((member) => getQuotaUsageRatio(member) > 0);
+  // An alarm can outlive the member that raised it. Then only the sizes of the remaining members matter.
+  const isOriginUnknown = alarmedMembers.length === 0;
+  const hasKnownSize = (member: EtcdMember) => isMemberRunning(member) && getQuotaUsageRatio(member) > 0;
+  const isSizeKnown = isOriginUnknown
+    ? observation.unknownPeerCount === 0 && observation.members.every(hasKnownSize)
+    : alarmedMembers.some(hasKnownSize);
   if (!isAnyStillFull && isSizeKnown) {
-    const message = `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
+    const message = isOriginUnknown
+      ? 'Writes are still refused because of a NOSPACE alarm, although every member has space.'
+      : `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
   const quotaBytes = alarmedMembers.find(isMemberRunning)?.reported.quotaBytes;
   const quotaText = typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
-  // An alarm can outlive the member that raised it.
-  const affectedNames = alarmedMembers.length === 0 ? 'a member' : formatNodeNames(alarmedMembers);
+  const affectedNames = isOriginUnknown ? 'a member' : formatNodeNames(alarmedMembers);
   const [database, reachedText] =
     alarmedMembers.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
   const message = `Writes are refused: the ${database} of ${affectedNames} ${reachedText} quota${quotaText}.`;
