@@ -69,7 +69,9 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const isLearner = context.self?.isLearner === true;
   const asOnlyMember = {
     appliedIndex,
-    commands: isLearner ? listLearnerRecovery(context) : listVoterRecovery(context, log),
+    commands: isLearner
+      ? listLearnerRecovery(context)
+      : [...listVoterRecovery(context, log), ...noteAlarms(memberFiles?.alarms)],
   };
   const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
@@ -182,7 +184,7 @@ function getRecordedProgress({ database }: AdviceContext): RecordedProgress | un
 }
 
 function listLearnerRecovery(context: AdviceContext): readonly string[] {
-  if (canRestoreAllCommits(context)) return [LEARNER_NOTE, ...buildProcedures(context).restore];
+  if (canRestoreAllCommits(context)) return [LEARNER_NOTE, ...listDatabaseRestore(context)];
   const { restore } = buildProcedures({ ...context, database: undefined });
   return [LEARNER_NOTE, ...formatSalvage(context, [context.salvageSource]), ...restore];
 }
@@ -212,11 +214,23 @@ function canRestoreAllCommits(context: AdviceContext): boolean {
 }
 
 function buildRestorableState(context: AdviceContext): RestorableState | undefined {
-  const { restore, restoresBackup } = buildProcedures(context);
+  const { restoresBackup } = buildProcedures(context);
   const appliedIndex = BigInt(context.database?.consistentIndex ?? 0);
   return restoresBackup || context.database?.ok !== true || appliedIndex === 0n
     ? undefined
-    : { appliedIndex, commands: restore };
+    : { appliedIndex, commands: listDatabaseRestore(context) };
+}
+
+function listDatabaseRestore(context: AdviceContext): readonly string[] {
+  return [...buildProcedures(context).restore, ...noteAlarms(context.database?.alarms)];
+}
+
+function noteAlarms(alarms: MemberFiles['alarms'] = []): readonly string[] {
+  if (alarms.length === 0) return [];
+  const name = alarms.some(({ isCorrupt }) => isCorrupt) ? 'CORRUPT' : 'NOSPACE';
+  return [
+    `# Its ${name} alarm survives this, so etcd will refuse writes. Once it is running, raft status --endpoints URL shows how to clear the alarm.`,
+  ];
 }
 
 /** Returns the repair that loses nothing, if only the database is missing, damaged or stale. */
@@ -263,7 +277,7 @@ function suggestRestore(intro: string, context: AdviceContext, others: readonly 
   if (canRestoreAllCommits(context))
     return [
       `${intro} restore this database. That loses any writes after entry ${database?.consistentIndex}:`,
-      ...indent(buildProcedures(context).restore),
+      ...indent(listDatabaseRestore(context)),
     ];
   return [
     `${intro} salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.`,
@@ -276,14 +290,16 @@ function suggestRestore(intro: string, context: AdviceContext, others: readonly 
   ];
 }
 
-function suggestFreeingSpace({ members, database, installation }: AdviceContext): readonly string[] {
+function suggestFreeingSpace({ members, database, installation, dataDirectory }: AdviceContext): readonly string[] {
   const revision = findFact(database?.facts ?? [], 'revision') ?? '1';
   const { backup, compact, defrag, disarm } = suggestCompaction(members, revision, formatTlsFlags(installation));
+  const isAlone = members.length === 1;
   return [
-    'Start etcd. Then free space, which deletes the old revisions of all keys, and clear the alarm:',
+    ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${dataDirectory}\`.`]),
+    `Start etcd${isAlone ? '' : ', and wait for a quorum'}. Then free space, which deletes the old revisions of all keys, and clear the alarm:`,
     // `compact` fails if it has been done before. That must not stop the other two.
     ...indent([...chainCommands([backup, compact]), ...chainCommands([defrag, disarm])]),
-    'If the keys themselves need that much space, start all members with a larger --quota-backend-bytes.',
+    'If the keys themselves need that much space, restart all members with a larger --quota-backend-bytes, and clear the alarm again.',
   ];
 }
 

@@ -74,6 +74,15 @@ describe('a member with intact files', () => {
     expect(advice.join('\n')).toMatch(/snapshot save \S+ &&\n.* compact /);
   });
 
+  it('warns that an alarm survives a recovery, and that clearing it needs a quorum', async () => {
+    const alarmed = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n));
+    expect(alarmed.asOnlyMember?.commands.at(-1)).toMatch(/^# Its NOSPACE alarm survives/);
+    expect(alarmed.advice.join('\n')).toMatch(/raft log diff --alone .*wait for a quorum.*snapshot save/s);
+
+    const cleared = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n), alarm(2n, 1n));
+    expect(cleared.asOnlyMember?.commands.join()).not.toContain('alarm');
+  });
+
   it('ignores bytes after its database, and an empty last log file', async () => {
     await using dir = await TempDir.make();
     cpSync(join(FIXTURES, 'kubernetes'), dir.path, { recursive: true });
