@@ -62,7 +62,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     return { stateReports, ...(await diagnoseMismatchedDatabase(files)) };
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
-  const context = await collectAdviceContext(log, files, database);
+  const context = await collectAdviceContext(log, files, database, memberFiles?.wal.clusterVersion);
   const { rejoin } = buildProcedures(context);
   // A recovery discards the entries after the commit index, but not what the database has applied.
   const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));

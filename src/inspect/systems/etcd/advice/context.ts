@@ -18,6 +18,8 @@ const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl|kubectl|openssl|k
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
   readonly database: EtcdDatabaseReport | undefined;
+  /** Such as `3.5.0`, from the database or else from the log. Empty if neither shows it. */
+  readonly clusterVersion: string;
   /** Undefined without a log, because only the log records it. */
   readonly clusterId: string | undefined;
   /** The index up to which the log shows entries as committed; 0 without a log. */
@@ -41,6 +43,7 @@ export async function collectAdviceContext(
   log: CheckedLog | undefined,
   files: ServerFiles,
   database: EtcdDatabaseReport | undefined,
+  loggedVersion = '',
 ): Promise<AdviceContext> {
   const id = log && findFact(log.facts, 'member');
   const isSelf = (member: ForeignMember) => member.id === id;
@@ -63,6 +66,7 @@ export async function collectAdviceContext(
   return {
     installation: await findInstallationOfFiles(files),
     database,
+    clusterVersion: database?.clusterVersion || loggedVersion,
     clusterId: log && findFact(log.facts, 'cluster'),
     commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),

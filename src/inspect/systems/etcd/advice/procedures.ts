@@ -53,7 +53,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
     ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
     : `${databasePath} --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
   const restoreCluster = (newMembers: readonly ForeignMember[]) => [
-    ...(database?.clusterVersion.startsWith('3.4.') ? [ETCDUTL_NOTE] : []),
+    ...(context.clusterVersion.startsWith('3.4.') ? [ETCDUTL_NOTE] : []),
     ...whileStopped([
       `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
