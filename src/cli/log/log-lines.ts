@@ -95,6 +95,11 @@ export function toLogSummaryJson(
   return { system, ...factFields, ok, failure, verdict, notChecked, advice };
 }
 
+/** Adds a blank line after each indented block of commands, so that it is clear where to stop copying. */
+export function separateCommandBlocks(advice: readonly string[]): readonly string[] {
+  return advice.flatMap((line, i) => (advice[i - 1]?.startsWith(' ') && /^\S/.test(line) ? ['', line] : line));
+}
+
 /** Renders the report on a backup, or on a database stored next to a log. */
 export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
   const factList = facts.map(formatFact).join(', ');

@@ -9,6 +9,7 @@ import {
   formatSnapshotReport,
   renderStateFileReport,
   renderVerifyReport,
+  separateCommandBlocks,
   toLogSummaryJson,
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
@@ -76,13 +77,17 @@ directory, a final object says whether the server would start, in fields such as
     if (failure !== undefined) this.print(failure);
     if (verdict !== undefined) this.print(verdict);
     if (notChecked !== undefined) this.print(`Not checked: ${notChecked.join(', ')}.`);
-    for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
+    this.#printAdvice(advice);
     return ok;
   }
 
   #printStateFileReport({ report, advice }: StateFileCheck): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
-    for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
+    this.#printAdvice(advice);
+  }
+
+  #printAdvice(advice: readonly string[]): void {
+    for (const line of separateCommandBlocks(advice)) this.print(this.rewriteSuggestedCommands(line));
   }
 }
 

@@ -102,6 +102,13 @@ it('says where to get etcdutl for the restore of a salvaged 3.4 member', async (
   expect((await log('verify', 'crashed-3.4')).stdout).toMatch(/raft log salvage .*3\.4 has no etcdutl/s);
 });
 
+it('ends each block of commands with a blank line', async () => {
+  const { cwd, log } = unpackOldMembers();
+  writeFileSync(join(cwd, 'crashed-3.4/member/snap/db'), Buffer.alloc(32_768, 'X'));
+
+  expect((await log('verify', 'crashed-3.4')).stdout).toMatch(/Replace this one:\n( {2}.*\n)+\nIf quorum/);
+});
+
 it('restores a member under its ID if no file shows its name', async () => {
   const { cwd, log } = unpackOldMembers();
   const path = join(cwd, 'joined-3.5', WAL);
