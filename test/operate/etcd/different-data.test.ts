@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { buildEtcdObservation, type DataHash, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
+import {
+  buildEtcdObservation,
+  type DataHash,
+  type EtcdMember,
+  type MemberPollResult,
+} from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
@@ -8,19 +13,22 @@ import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 
-/** What is said about the members with these hashes, after one of them has raised the alarm. */
-function saidAbout(hashes: readonly DataHash[]): string | undefined {
-  const members = NAMES.map((name) => {
-    return { id: name, name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: false };
+/** Diagnoses a cluster with an alarm. The members with a hash are running, and the last of them is the leader. */
+function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', size = hashes.length) {
+  const members = NAMES.slice(0, size).map((name, i) => {
+    return { id: String(i + 1), name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: false };
   });
-  const answers = NAMES.map((name, i) => {
+  const answers = members.map(({ id, name }, i) => {
     const index = { term: 2, revision: 62, commitIndex: 9, appliedIndex: 9 };
-    const rest = { isLearner: false, dbBytes: 0, dbBytesInUse: 0, errors: ['alarm:CORRUPT '] };
-    const status = { id: name, clusterId: 'c', version: '3.5.30', leaderId: 'm3', ...index, ...rest };
-    return { url: `http://${name}:2379`, status, members, readings: [], hash: hashes[i] };
+    const rest = { isLearner: false, dbBytes: 0, dbBytesInUse: 0, errors: [error] };
+    const status = { id, clusterId: 'c', version: '3.5.30', leaderId: String(hashes.length), ...index, ...rest };
+    const result = { url: `http://${name}:2379`, readings: [] };
+    return i < hashes.length ? { ...result, status, members, hash: hashes[i] } : result;
   });
-  const overview = buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, CONTEXT);
-  return overview.problems.find(({ code }) => code === 'states-differ')?.message;
+  const etcdctl = (targets: readonly EtcdMember[], command: string) => `${targets.map(({ name }) => name)}: ${command}`;
+  const history = { leaderForMs: null, events: [] };
+  const overview = buildEtcdOverview(buildEtcdObservation(answers, 0), history, { ...CONTEXT, etcdctl });
+  return overview.problems.find(({ code }) => code === 'states-differ' || code === 'state-full');
 }
 
 it.each([
@@ -33,7 +41,25 @@ it.each([
   ['at another revision', { generation: 1, revision: '61' }, 'the data differs between members'],
 ])('a hash %s', (_, first, said) => {
   const other = { generation: 1, revision: '62', value: 7 };
-  expect(saidAbout([{ ...first, value: 8 }, other, other])).toBe(`Reads and writes are refused: ${said}.`);
+  expect(diagnoseAlarm([{ ...first, value: 8 }, other, other])?.message).toBe(`Reads and writes are refused: ${said}.`);
+});
+
+const HASH = { generation: 1, revision: '62', value: 7 };
+
+it.each([
+  ['its only member', [HASH], 'memberID:1 alarm:CORRUPT ', 'm1'],
+  ['a removed member, if the others agree', [HASH, HASH, HASH], 'memberID:9 alarm:CORRUPT ', 'm3'],
+])('replaces no member for the alarm of %s', (_, hashes, error, leader) => {
+  expect(diagnoseAlarm(hashes, error)?.suggestions.slice(1)).toEqual([`${leader}: alarm disarm`]);
+});
+
+it("does not just clear a removed member's alarm while another member cannot be checked", () => {
+  expect(diagnoseAlarm([HASH, HASH], 'memberID:9 alarm:CORRUPT ', 3)?.message).toContain('the data differs');
+  expect(diagnoseAlarm([HASH, HASH], 'memberID:9 alarm:NOSPACE ', 3)?.message).toContain('has reached its quota');
+});
+
+it('sends the replacement of the only running member to another one', () => {
+  expect(diagnoseAlarm([HASH], 'memberID:1 alarm:CORRUPT ', 3)?.suggestions).toContain('m3: member remove 1');
 });
 
 it('a hash is asked for again in the next round, and forgotten with the alarm', async () => {

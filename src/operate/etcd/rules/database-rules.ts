@@ -35,20 +35,20 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   const disarmSuggestion = context.etcdctl(pickCommandTarget(observation), 'alarm disarm');
   const isAnyStillFull = observation.running.some((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
   // An alarm can outlive the member that raised it. Then only the sizes of the remaining members matter.
-  const isOriginUnknown = alarmedMembers.length === 0;
+  const isFromUnlistedMember = alarmedMembers.length === 0;
   const hasKnownSize = (member: EtcdMember) => isMemberRunning(member) && getQuotaUsageRatio(member) > 0;
-  const isSizeKnown = isOriginUnknown
-    ? observation.unknownPeerCount === 0 && observation.members.every(hasKnownSize)
+  const isSizeKnown = isFromUnlistedMember
+    ? holdsForAllMembers(observation, hasKnownSize)
     : alarmedMembers.some(hasKnownSize);
   if (!isAnyStillFull && isSizeKnown) {
-    const message = isOriginUnknown
+    const message = isFromUnlistedMember
       ? 'Writes are still refused because of a NOSPACE alarm, although every member has space.'
       : `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
   const quotaBytes = alarmedMembers.find(isMemberRunning)?.reported.quotaBytes;
   const quotaText = typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
-  const affectedNames = isOriginUnknown ? 'a member' : formatNodeNames(alarmedMembers);
+  const affectedNames = isFromUnlistedMember ? 'a member' : formatNodeNames(alarmedMembers);
   const [database, reachedText] =
     alarmedMembers.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
   const message = `Writes are refused: the ${database} of ${affectedNames} ${reachedText} quota${quotaText}.`;
@@ -64,6 +64,13 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
 function findAlarmedMembers({ alarms, members }: EtcdObservation, type: string): readonly EtcdMember[] | undefined {
   const memberIds = alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId);
   return memberIds.length === 0 ? undefined : members.filter(({ id }) => memberIds.includes(id));
+}
+
+function holdsForAllMembers(
+  { members, unknownPeerCount }: EtcdObservation,
+  test: (member: EtcdMember) => boolean,
+): boolean {
+  return unknownPeerCount === 0 && members.every(test);
 }
 
 function suggestLargerQuota({ advice }: EtcdRuleContext): string {
@@ -159,11 +166,22 @@ export const findDivergedData: EtcdRule = (observation, context) => {
   const alarmed = findAlarmedMembers(observation, 'CORRUPT');
   if (alarmed === undefined) return [];
   const members = listRunningLeaderLast(observation);
-  const outliers = findHashOutliers(observation.running);
+  const { majority, outliers } = compareHashes(observation.running);
+  // After a recovery from one member, the alarm remains, but the data that it was about may be gone.
+  const isAlone = holdsForAllMembers(observation, (each) => each === members[0]);
+  if (isAlone || (alarmed.length === 0 && holdsForAllMembers(observation, (each) => majority.includes(each)))) {
+    const state = isAlone ? 'and there is no other member to compare with' : 'although all members have the same hash';
+    const message = `Reads and writes are refused because of a CORRUPT alarm, ${state}.`;
+    const disarmCommand = etcdctl(pickCommandTarget(observation), 'alarm disarm');
+    const suggestions = ['If you doubt the data, restore a backup. Otherwise, clear the alarm:', disarmCommand];
+    return [{ code: 'states-differ', nodes: alarmed, message, suggestions }];
+  }
   const diverged = outliers.length > 0 ? outliers : alarmed;
   const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
-  const healthy = members.filter((each) => !diverged.includes(each));
-  const disarmSuggestion = `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # last step: allows writes again`;
+  // Prefer a running member, but always name one: etcdctl's default endpoint could belong to another cluster.
+  const healthy = [...observation.members, ...members].filter((each) => !diverged.includes(each));
+  const target = healthy.length === 0 ? pickCommandTarget(observation) : healthy.slice(-1);
+  const disarmSuggestion = `${etcdctl(target, 'alarm disarm')}   # last step: allows writes again`;
   const [member] = diverged;
   if (member === undefined || diverged.length > 1) {
     const message = 'Reads and writes are refused: the data differs between members.';
@@ -175,18 +193,18 @@ export const findDivergedData: EtcdRule = (observation, context) => {
   const suggestions = [
     compareSuggestion,
     formatStep(member.name, context.advice.stop),
-    ...suggestReplacement(member, healthy.slice(-1), context),
+    ...suggestReplacement(member, target, context),
     disarmSuggestion,
   ];
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
 };
 
 /**
- * Returns the members whose data hash differs from the majority's. Two hashes are comparable only if they have the
+ * Splits the members by whether they have the majority's data hash. Two hashes are comparable only if they have the
  * same revision and `generation`, a counter that the poller increments whenever the data may have changed, and come
  * from the same version of etcd, because versions store their internal data differently.
  */
-function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
+function compareHashes(members: readonly RunningMember[]): Record<'majority' | 'outliers', readonly EtcdMember[]> {
   const hashed = members.flatMap((member) => {
     const { hash } = member.pollResult;
     const comparisonKey = `${hash?.generation} ${hash?.revision} ${member.reported.version}`;
@@ -196,11 +214,11 @@ function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMembe
     hashed.filter((each) => each.comparisonKey === comparisonKey && each.hash.value === hash.value),
   );
   const largestGroup = groupsByHash.toSorted((a, b) => b.length - a.length)[0] ?? [];
-  if (2 * largestGroup.length <= members.length) return [];
+  if (2 * largestGroup.length <= members.length) return { majority: [], outliers: [] };
   const outliers = hashed.filter(
     (each) => each.comparisonKey === largestGroup[0]?.comparisonKey && !largestGroup.includes(each),
   );
-  return outliers.map(({ member }) => member);
+  return { majority: largestGroup.map(({ member }) => member), outliers: outliers.map(({ member }) => member) };
 }
 
 /** Returns 0 if the size or the quota is unknown. */
