@@ -12,6 +12,7 @@ import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } 
 import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { separateCommandBlocks } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { renderRecovery } from '../../cli/log/recovery-lines.ts';
 import { MemberHistory } from '../../inspect/entry/members.ts';
@@ -134,7 +135,8 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
     };
-    const advice = nextSteps.length === 0 ? [] : ['', ...nextSteps.map((line) => this.rewriteSuggestedCommands(line))];
+    const steps = separateCommandBlocks(nextSteps).map((line) => this.rewriteSuggestedCommands(line));
+    const advice = steps.length === 0 ? [] : ['', ...steps];
     this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
     const needsRescue = json.continueWith === null || json.continueWith.isRestore === true;
     const failureCode = flags.alone && needsRescue ? 'damaged' : findFailureCode(summary);

@@ -165,7 +165,7 @@ describe('a cluster of three', () => {
     const { stdout } = await cluster.run('log', 'diff');
     const repairs = [...stdout.matchAll(/^ {2}raft (log repair .*)/gm)].map(([, command]) => command);
 
-    expect(stdout).toMatch(/repair \S+node1 --from \S+\n.*repair \S+node2 --from \S+\nIf quorum is permanently lost/);
+    expect(stdout).toMatch(/repair \S+node1 --from \S+\n.*repair \S+node2 --from \S+\n\nIf quorum is permanently lost/);
     for (const repair of repairs) await cluster.do(`${repair} --apply`);
     await cluster.do('cluster up --detach');
     expect(await cluster.run('kv', 'get', 'b')).toMatchObject({ code: 0, stdout: expect.stringContaining('2') });
