@@ -77,6 +77,20 @@ it('only warns from etcd 3.6 on, because just one of those releases would diverg
   expect((await log('diff', '--alone', 'm')).stdout).toMatch(/upgrade etcd first.*--force-new-cluster/s);
 });
 
+it("needs no quorum to clear an only member's alarm, and warns that a restore keeps it", async () => {
+  const { cwd, log } = createMembers();
+  unpackFixture('etcd/alarmed.tar.br', cwd);
+  expect((await log('verify', 'alarmed')).stdout).toContain('NOSPACE alarm.\nStart etcd. Then free space');
+
+  rmSync(join(cwd, 'alarmed/member/wal'), { recursive: true });
+  expect((await log('diff', '--alone', 'alarmed')).stderr).toMatch(/snapshot restore.*NOSPACE alarm can survive/s);
+});
+
+it('warns that every restore of one file gets the same token', async () => {
+  const { stdout } = await createMembers('m').log('verify', 'm/member/snap/db');
+  expect(stdout).toMatch(/--initial-cluster-token restored-\w+\n.*If an earlier restore used this token/s);
+});
+
 function unpackOldMembers() {
   const members = createMembers();
   unpackFixture('etcd/old-versions.tar.br', members.cwd);
@@ -107,6 +121,7 @@ it('ends each block of commands with a blank line', async () => {
   writeFileSync(join(cwd, 'crashed-3.4/member/snap/db'), Buffer.alloc(32_768, 'X'));
 
   expect((await log('verify', 'crashed-3.4')).stdout).toMatch(/Replace this one:\n( {2}.*\n)+\nIf quorum/);
+  expect((await log('diff', '--alone', 'joined-3.5')).stdout).toMatch(/\n {2}.*\n\nWrites after/);
 });
 
 it('restores a member under its ID if no file shows its name', async () => {

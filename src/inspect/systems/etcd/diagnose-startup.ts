@@ -196,15 +196,15 @@ function listLearnerRecovery(context: AdviceContext): readonly string[] {
 function listVoterRecovery(context: AdviceContext, log: CheckedLog): readonly string[] {
   const { continueAlone, restoreAlone } = buildProcedures(context);
   if (!mayDatabaseBeAhead(context, log)) return continueAlone;
-  const isOldVersion = /^3\.[45]\./.test(context.database?.clusterVersion ?? '');
+  const isOldVersion = /^3\.[45]\./.test(context.clusterVersion);
   return isOldVersion && restoreAlone !== undefined && canRestoreAllCommits(context)
     ? [DATABASE_AHEAD_NOTE, RESTORE_INSTEAD_NOTE, ...restoreAlone]
     : [DATABASE_AHEAD_NOTE, UPGRADE_FIRST_NOTE, ...continueAlone];
 }
 
-function mayDatabaseBeAhead({ database, commitIndex }: AdviceContext, { last }: CheckedLog): boolean {
+function mayDatabaseBeAhead({ database, clusterVersion, commitIndex }: AdviceContext, { last }: CheckedLog): boolean {
   // etcd 3.4 stores leases and members without advancing the database's index.
-  const isIndexKnown = database !== undefined && !database.clusterVersion.startsWith('3.4.');
+  const isIndexKnown = database !== undefined && !clusterVersion.startsWith('3.4.');
   return (isIndexKnown ? database.consistentIndex : (last?.index ?? 0)) > commitIndex;
 }
 
@@ -228,9 +228,7 @@ function listDatabaseRestore(context: AdviceContext): readonly string[] {
 function noteAlarms(alarms: MemberFiles['alarms'] = []): readonly string[] {
   if (alarms.length === 0) return [];
   const name = alarms.some(({ isCorrupt }) => isCorrupt) ? 'CORRUPT' : 'NOSPACE';
-  return [
-    `# Its ${name} alarm survives this, so etcd will refuse writes. Once it is running, raft status --endpoints URL shows how to clear the alarm.`,
-  ];
+  return [`# Its ${name} alarm can survive this. If etcd then refuses writes, run raft status --endpoints URL.`];
 }
 
 /** Returns the repair that loses nothing, if only the database is missing, damaged or stale. */
@@ -290,9 +288,17 @@ function suggestRestore(intro: string, context: AdviceContext, others: readonly 
   ];
 }
 
-function suggestFreeingSpace({ members, database, installation, dataDirectory }: AdviceContext): readonly string[] {
+function suggestFreeingSpace({
+  self,
+  members,
+  database,
+  installation,
+  dataDirectory,
+}: AdviceContext): readonly string[] {
   const revision = findFact(database?.facts ?? [], 'revision') ?? '1';
-  const { backup, compact, defrag, disarm } = suggestCompaction(members, revision, formatTlsFlags(installation));
+  // The other members may be lost. A learner refuses these commands.
+  const targets = self?.clientUrls?.length && !self.isLearner ? [self] : members;
+  const { backup, compact, defrag, disarm } = suggestCompaction(targets, revision, formatTlsFlags(installation));
   const isAlone = members.length === 1;
   return [
     ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${dataDirectory}\`.`]),

@@ -76,11 +76,23 @@ describe('a member with intact files', () => {
 
   it('warns that an alarm survives a recovery, and that clearing it needs a quorum', async () => {
     const alarmed = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n));
-    expect(alarmed.asOnlyMember?.commands.at(-1)).toMatch(/^# Its NOSPACE alarm survives/);
+    expect(alarmed.asOnlyMember?.commands.at(-1)).toMatch(/^# Its NOSPACE alarm can survive/);
     expect(alarmed.advice.join('\n')).toMatch(/raft log diff --alone .*wait for a quorum.*snapshot save/s);
+
+    const corrupt = await verifyCommands(setVersion('3.5.0'), field(10, message(1n, 0x99n, 2n)));
+    expect(corrupt.asOnlyMember?.commands.at(-1)).toMatch(/^# Its CORRUPT alarm/);
 
     const cleared = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n), alarm(2n, 1n));
     expect(cleared.asOnlyMember?.commands.join()).not.toContain('alarm');
+  });
+
+  it('frees space through itself, because the other members may be lost', async () => {
+    await using dir = await TempDir.make();
+    const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
+    for (let index = 1; index <= 61; index++) writer.put(index, 1);
+    await dir.write(WAL, writer.entry(62, 1, alarm(1n, 1n)).state(1, 62).file());
+    await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
+    expect((await verify(dir.path)).advice.join('\n')).toContain('--endpoints=http://127.0.0.1:43010 snapshot save');
   });
 
   it('ignores bytes after its database, and an empty last log file', async () => {

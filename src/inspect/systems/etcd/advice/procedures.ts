@@ -28,6 +28,10 @@ const ETCDUTL_NOTE = '# etcd 3.4 has no etcdutl. Get it from a 3.5 release: http
 const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
 
+/** A file's members, and so its token, are the same on every restore. */
+const USED_TOKEN_NOTE =
+  '# If an earlier restore used this token, choose a new one, or a member with the old data could join.';
+
 const UNKNOWN_MEMBERS_NOTE =
   '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost. Also add an --initial-cluster-token that this cluster has never used, or a member with the old data could join it.';
 
@@ -139,7 +143,7 @@ function formatInitialCluster(members: readonly ForeignMember[]): string {
 
 /**
  * A new token gives the restored cluster new IDs, so that a member that still has the old data cannot join it. The
- * token contains one of the current IDs, so every member gets the same one, and the previous restore cannot have used it.
+ * token contains an old member ID, or else the old cluster ID, so it is the same on every member.
  */
 function formatMemberFlags(
   self: ForeignMember | undefined,
@@ -154,9 +158,9 @@ function formatMemberFlags(
     'CLUSTER',
     'the comma-separated NAME=PEER_URL of each member',
   );
-  const currentId = members.map(({ id }) => id).sort()[0] ?? clusterId;
+  const oldId = members.map(({ id }) => id).sort()[0] ?? clusterId;
   const token = quoteOrRequire(
-    currentId && `restored-${currentId}`,
+    oldId && `restored-${oldId}`,
     'TOKEN',
     'a token that this cluster has never used, the same on each member',
   );
@@ -215,6 +219,6 @@ function formatFileRestore(
   const members = discardIfStale(storedMembers);
   const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
   if (members.length === 0) return [command, `  ${UNKNOWN_MEMBERS_NOTE}`];
-  const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`];
+  const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`, `  ${USED_TOKEN_NOTE}`];
   return [`${command} \\`, `    ${formatMemberFlags(members[0], members)}`, ...note];
 }
