@@ -32,11 +32,7 @@ function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', si
 }
 
 it.each([
-  [
-    'of the same round and revision',
-    { generation: 1, revision: '62' },
-    'the data of m1 differs from that of the others',
-  ],
+  ['of the same round and revision', { generation: 1, revision: '62' }, "m1's data differs from the other members'"],
   ['of an earlier round', { generation: 0, revision: '62' }, 'the data differs between members'],
   ['at another revision', { generation: 1, revision: '61' }, 'the data differs between members'],
 ])('a hash %s', (_, first, said) => {

@@ -47,11 +47,11 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
   const quotaBytes = alarmedMembers.find(isMemberRunning)?.reported.quotaBytes;
-  const quotaText = typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
-  const affectedNames = isFromUnlistedMember ? 'a member' : formatNodeNames(alarmedMembers);
-  const [database, reachedText] =
-    alarmedMembers.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
-  const message = `Writes are refused: the ${database} of ${affectedNames} ${reachedText} quota${quotaText}.`;
+  const quota = typeof quotaBytes === 'number' && quotaBytes > 0 ? `${toMegabytes(quotaBytes)} MB quota` : 'quota';
+  const message =
+    alarmedMembers.length > 1
+      ? `Writes are refused: the databases of ${formatNodeNames(alarmedMembers)} have reached their ${quota}.`
+      : `Writes are refused: ${alarmedMembers[0]?.name ?? 'a member'}'s database has reached its ${quota}.`;
   const suggestions = [
     ...suggestCompactAndDefrag(observation, alarmedMembers, context),
     disarmSuggestion,
@@ -88,8 +88,8 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const quotaMegabytes = toMegabytes(quotaBytes ?? 0);
   // A full database has no alarm if someone disarmed the alarm but freed no space. The next write raises a new one.
   const message = isAtQuota(fullest)
-    ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
-    : `Writes will soon be refused: the database of ${fullest.name} uses ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
+    ? `Writes are refused: ${fullest.name}'s database has reached its ${quotaMegabytes} MB quota.`
+    : `Writes will soon be refused: ${fullest.name}'s database uses ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
   const suggestions = [...suggestCompactAndDefrag(observation, nearlyFull, context), suggestLargerQuota(context)];
   return [{ code: isAtQuota(fullest) ? 'state-full' : 'quota-near', nodes: nearlyFull, message, suggestions }];
 };
@@ -189,7 +189,7 @@ export const findDivergedData: EtcdRule = (observation, context) => {
     const suggestions = [compareSuggestion, advice, disarmSuggestion];
     return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
   }
-  const message = `Reads and writes are refused: the data of ${member.name} differs from that of the others.`;
+  const message = `Reads and writes are refused: ${member.name}'s data differs from the other members'.`;
   const suggestions = [
     compareSuggestion,
     formatStep(member.name, context.advice.stop),
