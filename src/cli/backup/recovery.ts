@@ -2,7 +2,7 @@
 // first. Among them, `voting` would vote if started, `repairable` would restore a majority if repaired from the best
 // log, and `strayed` lost data and may have diverged since.
 
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
@@ -20,7 +20,7 @@ import { findNodeDirectory } from '../log/find-log.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
-  /** The local cluster that the survivors belong to, if any. */
+  /** The local cluster that the best survivor belongs to, if any. */
   readonly cluster: Cluster | undefined;
   /** The value of `--machine`, for the suggested commands. */
   readonly machine: string | undefined;
@@ -46,8 +46,17 @@ export async function loadRecoveryPlan(
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
   const plan = await planRecovery(directories, (await loadOptionalMachine(machine))?.name);
-  const isLocalCluster = namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
-  return { plan, cluster: isLocalCluster ? cluster : undefined, machine };
+  const isLocal = cluster !== undefined && (namesOrPaths.length === 0 || isLocalNode(plan.survivors[0], cluster));
+  return { plan, cluster: isLocal ? cluster : undefined, machine };
+}
+
+/** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */
+function isLocalNode({ identity, directory }: Survivor, { clusterId, nodes }: Cluster): boolean {
+  const realPath = realpathSync(directory);
+  return (
+    identity.clusterId === clusterId &&
+    nodes.some(({ dataDir }) => existsSync(dataDir) && realpathSync(dataDir) === realPath)
+  );
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */

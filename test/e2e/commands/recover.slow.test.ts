@@ -28,6 +28,23 @@ it('a cluster that has lost two of three disks goes on with the third, and witho
   expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'red' });
 });
 
+it("recovering a copy of a node leaves the node's local cluster alone", async () => {
+  const cluster = await TestCluster.up(3);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.do('kv put color blue', 'cluster down');
+  const { dataDir } = await cluster.node('node1');
+  const copy = join(temporaryDirectory(), 'copy');
+  await cp(dataDir, copy, { recursive: true });
+
+  expect((await cluster.run('recover', 'plan', dataDir)).stdout).toContain('raft cluster down');
+  expect(await cluster.run('recover', 'apply', copy)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`raft node run --data-dir ${copy}`),
+  });
+  await cluster.do('cluster start');
+  expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'blue' });
+});
+
 it('a damaged log and an old copy cost nothing: the plan names the commands that bring back a majority', async () => {
   const cluster = await TestCluster.up(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
