@@ -83,7 +83,9 @@ it("needs no quorum to clear an only member's alarm, and warns that a restore ke
   expect((await log('verify', 'alarmed')).stdout).toContain('NOSPACE alarm.\nStart etcd. Then free space');
 
   rmSync(join(cwd, 'alarmed/member/wal'), { recursive: true });
-  expect((await log('diff', '--alone', 'alarmed')).stderr).toMatch(/snapshot restore.*NOSPACE alarm can survive/s);
+  expect((await log('diff', '--alone', 'alarmed')).stderr).toMatch(
+    /snapshot restore.*NOSPACE alarm can survive.* raft status --server http:\S+:58023$/ms,
+  );
 });
 
 it('warns that every restore of one file gets the same token', async () => {

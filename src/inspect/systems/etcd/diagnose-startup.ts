@@ -71,7 +71,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
     appliedIndex,
     commands: isLearner
       ? listLearnerRecovery(context)
-      : [...listVoterRecovery(context, log), ...noteAlarms(memberFiles?.alarms)],
+      : [...listVoterRecovery(context, log), ...noteAlarms(context, memberFiles?.alarms)],
   };
   const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
@@ -222,13 +222,16 @@ function buildRestorableState(context: AdviceContext): RestorableState | undefin
 }
 
 function listDatabaseRestore(context: AdviceContext): readonly string[] {
-  return [...buildProcedures(context).restore, ...noteAlarms(context.database?.alarms)];
+  return [...buildProcedures(context).restore, ...noteAlarms(context, context.database?.alarms)];
 }
 
-function noteAlarms(alarms: MemberFiles['alarms'] = []): readonly string[] {
+function noteAlarms({ self, installation }: AdviceContext, alarms: MemberFiles['alarms'] = []): readonly string[] {
   if (alarms.length === 0) return [];
   const name = alarms.some(({ isCorrupt }) => isCorrupt) ? 'CORRUPT' : 'NOSPACE';
-  return [`# Its ${name} alarm can survive this. If etcd then refuses writes, run raft status --endpoints URL.`];
+  const url = quoteShellArg(self?.clientUrls?.[0] ?? 'URL');
+  return [
+    `# Its ${name} alarm can survive this. If etcd then refuses writes, run raft status --server ${url}${formatTlsFlags(installation)}`,
+  ];
 }
 
 /** Returns the repair that loses nothing, if only the database is missing, damaged or stale. */
