@@ -14,9 +14,9 @@ import { CONTEXT } from './rule-context.ts';
 const NAMES = ['m1', 'm2', 'm3'];
 
 /** Diagnoses a cluster with an alarm. The members with a hash are running, and the last of them is the leader. */
-function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', size = hashes.length) {
+function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', size = hashes.length, learner = '') {
   const members = NAMES.slice(0, size).map((name, i) => {
-    return { id: String(i + 1), name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: false };
+    return { id: String(i + 1), name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: name === learner };
   });
   const answers = members.map(({ id, name }, i) => {
     const index = { term: 2, revision: 62, commitIndex: 9, appliedIndex: 9 };
@@ -56,6 +56,22 @@ it("does not just clear a removed member's alarm while another member cannot be 
 
 it('sends the replacement of the only running member to another one', () => {
   expect(diagnoseAlarm([HASH], 'memberID:1 alarm:CORRUPT ', 3)?.suggestions).toContain('m3: member remove 1');
+});
+
+it('sends no command to a full learner, and defragments it offline before the alarm is cleared', () => {
+  expect(diagnoseAlarm([HASH, HASH, HASH], 'memberID:1 alarm:NOSPACE ', 3, 'm1')?.suggestions.slice(0, 5)).toEqual([
+    expect.stringMatching(/^m3: snapshot save .* && m3: compact /),
+    'm2,m3: defrag',
+    expect.stringMatching(/^On m1, a learner, stop etcd.* etcdutl defrag --data-dir DIR$/),
+    'On m1, start etcd again.',
+    'm3: alarm disarm',
+  ]);
+});
+
+it('replaces a corrupt leader through a voter, although a learner is listed after it', () => {
+  expect(diagnoseAlarm([HASH, HASH, HASH], 'memberID:3 alarm:CORRUPT ', 3, 'm2')?.suggestions).toEqual(
+    expect.arrayContaining(['m1: member remove 3', expect.stringMatching(/^m1,m3: endpoint hashkv/)]),
+  );
 });
 
 it('a hash is asked for again in the next round, and forgotten with the alarm', async () => {

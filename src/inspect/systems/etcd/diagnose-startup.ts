@@ -38,6 +38,9 @@ const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 
 const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
 
+const LEARNER_DEFRAG_NOTE =
+  'If a learner refuses the defrag, stop it and run `etcdutl defrag --data-dir DIR` as the owner of its files. Then start it, and clear the alarm again.';
+
 const DATABASE_AHEAD_NOTE =
   "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
 
@@ -299,15 +302,16 @@ function suggestFreeingSpace({
   dataDirectory,
 }: AdviceContext): readonly string[] {
   const revision = findFact(database?.facts ?? [], 'revision') ?? '1';
-  // The other members may be lost. A learner refuses these commands.
-  const targets = self?.clientUrls?.length && !self.isLearner ? [self] : members;
+  // Prefer this member, because the others may be lost.
+  const targets = self?.clientUrls?.length ? [self, ...members] : members;
   const { backup, compact, defrag, disarm } = suggestCompaction(targets, revision, formatTlsFlags(installation));
   const isAlone = members.length === 1;
   return [
     ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${dataDirectory}\`.`]),
     `Start etcd${isAlone ? '' : ', and wait for a quorum'}. Then free space, which deletes the old revisions of all keys, and clear the alarm:`,
-    // `compact` fails if it has been done before. That must not stop the other two.
-    ...indent([...chainCommands([backup, compact]), ...chainCommands([defrag, disarm])]),
+    // `compact` fails if it has been done before, and `defrag` if any member is down or a learner. Neither stops the rest.
+    ...indent([...chainCommands([backup, compact]), defrag, disarm]),
+    ...(members.some(({ isLearner }) => isLearner) ? [LEARNER_DEFRAG_NOTE] : []),
     'If the keys themselves need that much space, restart all members with a larger --quota-backend-bytes, and clear the alarm again.',
   ];
 }

@@ -1,4 +1,3 @@
-import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { sum } from '../../../lib/math.ts';
 import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
@@ -6,9 +5,9 @@ import type { PrefixOptions } from '../../report/tally.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import type { DatabaseDiskUsage } from '../log-format.ts';
 import { suggestCompaction } from './advice/context.ts';
-import { parseMemberAttributes } from './describe-entry.ts';
 import { decodeRecord } from './history/records.ts';
 import { KeyUsageCounter } from './key-usage.ts';
+import { decodeStoredMember } from './replay/database.ts';
 
 /** Breaks down the space that an etcd database or backup uses; undefined if both bbolt meta pages are damaged. */
 export function* readEtcdDiskUsage(
@@ -27,9 +26,7 @@ export function* readEtcdDiskUsage(
         lastRevision = record.revision;
         counter.add(record);
       }
-    if (bucket === 'members')
-      for (const { key, value } of items)
-        members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
+    if (bucket === 'members') for (const { key, value } of items) members.push(decodeStoredMember(key, value));
   });
   if (pageUsage === undefined) return undefined;
   const contents = counter.buildUsage();

@@ -98,8 +98,9 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
 function suggestCompactAndDefrag(
   observation: EtcdObservation,
   fullMembers: readonly EtcdMember[],
-  { etcdctl }: EtcdRuleContext,
+  context: EtcdRuleContext,
 ): readonly string[] {
+  const { etcdctl } = context;
   const members = listRunningLeaderLast(observation);
   const revision = Math.max(0, ...members.map(({ reported }) => reported.revision ?? 0));
   const compactedRevisions = members.map(
@@ -107,25 +108,42 @@ function suggestCompactAndDefrag(
   );
   const isCompacted = revision <= Math.max(0, ...compactedRevisions);
   // Send the command to a full member: `--physical` waits for the compaction only on the member that is addressed.
-  const [firstFullMember] = fullMembers.filter(isMemberRunning);
+  const [firstFullMember] = listVoters(fullMembers).filter(isMemberRunning);
   const target = firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember];
   const compactCommand = `${etcdctl(target, SAVE_BACKUP_COMMAND)} && ${etcdctl(target, `compact --physical ${revision}`)}   # saves a backup, then deletes the history of all keys`;
-  return [...(isCompacted ? [] : [compactCommand]), etcdctl(members, 'defrag')];
+  return [...(isCompacted ? [] : [compactCommand]), ...suggestDefrag(members, context)];
+}
+
+/** A learner must be defragmented offline. Left full, it can raise the alarm again. */
+function suggestDefrag(members: readonly EtcdMember[], { etcdctl, advice }: EtcdRuleContext, comment = ''): string[] {
+  const voters = listVoters(members);
+  const offlineStep = `a learner, stop etcd. Then run, as the owner of its files: etcdutl defrag --data-dir ${advice.dataDirectory}`;
+  return [
+    ...(voters.length === 0 ? [] : [`${etcdctl(voters, 'defrag')}${comment}`]),
+    ...members.flatMap(({ name, isLearner }) =>
+      isLearner ? [formatStep(name, offlineStep), formatStep(name, 'start etcd again.')] : [],
+    ),
+  ];
+}
+
+/** A learner refuses every request except for its status and serializable reads. */
+function listVoters(members: readonly EtcdMember[]): readonly EtcdMember[] {
+  return members.filter(({ isLearner }) => !isLearner);
 }
 
 /** Reports databases that are mostly free space. This can wait, so it skips members that an earlier rule reported. */
-export const findFragmentedDatabases: EtcdRule = (observation, { diagnosed, etcdctl }) => {
+export const findFragmentedDatabases: EtcdRule = (observation, context) => {
   const isFragmented = (member: RunningMember) =>
     // At least half of the file must be free.
     getReclaimableBytes(member) >= Math.max(DEFRAG_BYTES_MIN, member.reported.dbBytesInUse ?? 0) &&
-    !diagnosed.has(member);
+    !context.diagnosed.has(member);
   const fragmented = listRunningLeaderLast(observation).filter(isFragmented);
   const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (mostFragmented === undefined) return [];
   const upTo = fragmented.length === 1 ? '' : 'up to ';
   const message = `${formatNodeNames(observation.running.filter(isFragmented))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
-  const suggestion = `${etcdctl(fragmented, 'defrag')}   # one at a time: each blocks briefly`;
-  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [suggestion] }];
+  const suggestions = suggestDefrag(fragmented, context, '   # one at a time: each blocks briefly');
+  return [{ code: 'unused-space', nodes: fragmented, message, suggestions }];
 };
 
 /**
@@ -153,7 +171,9 @@ export const findDivergedRevisions: EtcdRule = (observation, { etcdctl }) => {
   const message = `The data differs between members: after the same log entry, the revision is ${revisions}.`;
   const suggestions = [
     'Stop the clients, then back up each side and compare:',
-    ...groups.map(({ members, file }) => etcdctl(members.slice(0, 1), `snapshot save ${file}`)),
+    ...groups.map(({ members, file }) =>
+      etcdctl([...listVoters(members), ...members].slice(0, 1), `snapshot save ${file}`),
+    ),
     ...others.map(({ file }) => `raft log diff --keys ${first.file} ${file}`),
     'Choose the backup to keep, and restore that same file on every member.',
   ];
@@ -177,9 +197,9 @@ export const findDivergedData: EtcdRule = (observation, context) => {
     return [{ code: 'states-differ', nodes: alarmed, message, suggestions }];
   }
   const diverged = outliers.length > 0 ? outliers : alarmed;
-  const compareSuggestion = `${etcdctl(members, 'endpoint hashkv')}   # compares them`;
+  const compareSuggestion = `${etcdctl(listVoters(members), 'endpoint hashkv')}   # compares them`;
   // Prefer a running member, but always name one: etcdctl's default endpoint could belong to another cluster.
-  const healthy = [...observation.members, ...members].filter((each) => !diverged.includes(each));
+  const healthy = listVoters([...observation.members, ...members]).filter((each) => !diverged.includes(each));
   const target = healthy.length === 0 ? pickCommandTarget(observation) : healthy.slice(-1);
   const disarmSuggestion = `${etcdctl(target, 'alarm disarm')}   # last step: allows writes again`;
   const [member] = diverged;

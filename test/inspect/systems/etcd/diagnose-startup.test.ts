@@ -74,6 +74,11 @@ describe('a member with intact files', () => {
     expect(advice.join('\n')).toMatch(/snapshot save \S+ &&\n.* compact /);
   });
 
+  it('clears the alarm even if a member that is down or a learner fails the defrag', async () => {
+    const { advice } = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n));
+    expect(advice.join('\n')).toMatch(/ defrag --cluster\n.* alarm disarm/);
+  });
+
   it('warns that an alarm survives a recovery, and that clearing it needs a quorum', async () => {
     const alarmed = await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n));
     expect(alarmed.asOnlyMember?.commands.at(-1)).toMatch(/^# Its NOSPACE alarm can survive/);

@@ -145,14 +145,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
       if (name === 'meta' || name === 'cluster') metaBucketValues.set(decodeUtf8(key), value);
-      if (name === 'members') {
-        const json = decodeUtf8(value);
-        members.push({
-          id: decodeUtf8(key),
-          ...parseMemberAttributes(json),
-          isLearner: json.includes('"isLearner":true'),
-        });
-      }
+      if (name === 'members') members.push(decodeStoredMember(key, value));
       if (name === 'members_removed') removedMemberIds.push(decodeUtf8(key));
       // An alarm is stored in the key (etcdserverpb.AlarmMember: member = 1, type = 2).
       const alarm = name === 'alarm' ? ProtoMessage.decode(key) : undefined;
@@ -172,6 +165,12 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   const freeListProblem = boltMeta && (yield* findFreeListProblem(boltMeta, visitedPages.add(boltMeta.rootPageId)));
   const clusterState = { consistentIndex, members, removedMemberIds, alarms, clusterVersion };
   return { boltMeta, problems, freeListProblem, revisions, ...clusterState };
+}
+
+/** Decodes an item of the bucket `members`. */
+export function decodeStoredMember(key: Uint8Array, value: Uint8Array): ForeignMember {
+  const json = decodeUtf8(value);
+  return { id: decodeUtf8(key), ...parseMemberAttributes(json), isLearner: json.includes('"isLearner":true') };
 }
 
 /** Whether etcd has committed a transaction since the read began. If so, it may have overwritten pages meanwhile. */
