@@ -164,8 +164,9 @@ function readFilesFingerprint(files: readonly string[]): string {
   return files
     .map((file) => {
       try {
-        const { ino, size, mtimeMs } = statSync(file);
-        return `${ino} ${size} ${mtimeMs}`;
+        // `ctime` also changes with the owner and the mode, so a file that was unreadable is tried again.
+        const { ino, size, ctimeMs } = statSync(file);
+        return `${ino} ${size} ${ctimeMs}`;
       } catch (error) {
         // The error is reported later, when the file is read.
         return String(error);

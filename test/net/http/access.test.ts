@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -329,4 +329,10 @@ it('takes up new certificates and a new authority while it serves, until the old
     return warnings[0];
   });
   expect(warnings).toEqual([expect.stringMatching(/The last valid certificate stays in use\.$/)]);
+
+  await chmod(node, 0o400);
+  await eventually('a change of permissions is reason to read it again', async () => {
+    await askWith(ann);
+    return warnings[1];
+  });
 });
