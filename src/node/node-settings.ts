@@ -76,7 +76,7 @@ export function resolveNodeSettings(
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
   const getReachableUrl = () => selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format);
-  if (join !== undefined) return { ...settings, join, peers: undefined, advertise: getReachableUrl() };
+  if (join !== undefined) return { ...settings, join, peers: undefined, advertise: advertise ?? getReachableUrl() };
   const isSingleNode = isFirstStart && flags.peers === undefined;
   const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };

@@ -15,6 +15,7 @@ import type { ServiceStatus } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
+import { upgradeScheme } from './node-tls.ts';
 import type { NodeOptions, RunningNode } from './open-node.ts';
 import { runNode } from './run-node.ts';
 import { resolveStartOptions, type StartNodeOptions } from './start-options.ts';
@@ -80,7 +81,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
   const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options);
-  const url = settings.advertise ?? getCurrent().url;
+  const url = upgradeScheme(settings.advertise ?? getCurrent().url, settings.tls);
   const caller = new LocalCaller(() => getCurrent().server);
   const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
   let wasStoppedRead = false;

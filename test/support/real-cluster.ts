@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
@@ -162,6 +162,13 @@ export class RealCluster {
   restartBlank(node: RealNode, flags: readonly string[]): void {
     rmSync(node.dataDir, { recursive: true });
     node.process = launch(node, flags);
+  }
+
+  /** Overwrites a byte of the first entry in a node's log. */
+  damageLog(node: RealNode): void {
+    const log = openSync(join(node.dataDir, 'log', '00000000000000000001.log'), 'r+');
+    writeSync(log, 'X', 30);
+    closeSync(log);
   }
 
   /** What `--peers` of the nodes said when they were made. */

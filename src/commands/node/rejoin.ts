@@ -15,9 +15,10 @@ import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
+import { upgradeScheme } from '../../node/node-tls.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
+import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
@@ -25,7 +26,6 @@ import { startAndJoin } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { isBuiltInName } from '../../raft/machine/machine-name.ts';
-import type { NodeId } from '../../raft/model/brands.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { readLiveLock } from '../../raft/storage/lock.ts';
 import { NodeRun } from './run.ts';
@@ -109,7 +109,7 @@ foreground.`;
     const startupSettings = await readStartupSettings(dataDir);
     if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);
     if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
-    const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings.id) : [];
+    const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings) : [];
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const servers = peerUrls.length > 0 ? peerUrls : await findOtherMembers(dataDir, flags);
@@ -171,7 +171,7 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
   }
 }
 
-async function readInitialPeerUrls(dataDir: string, id: NodeId): Promise<readonly string[]> {
+async function readInitialPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
-  return peers.filter((peer) => peer.id !== id).map(({ url }) => url);
+  return peers.filter((peer) => peer.id !== id).map(({ url }) => upgradeScheme(url, tls));
 }

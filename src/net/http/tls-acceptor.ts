@@ -18,7 +18,7 @@ export interface TlsOptions {
 }
 
 /** Whether `url` is `http:` although this node requires TLS. */
-export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): boolean {
+export function isPlaintextForbidden(url: string, tls: Pick<TlsOptions, 'acceptsPlain'> | undefined): boolean {
   return tls !== undefined && !tls.acceptsPlain && url.startsWith('http:');
 }
 

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
@@ -44,9 +44,7 @@ it('a node notices that its log is damaged while it runs, and copies it again', 
   const cluster = await RealCluster.start(3);
   await Writers.start(cluster, 1).more(10);
   const node = await cluster.leader();
-  const log = openSync(join(node.dataDir, 'log', '00000000000000000001.log'), 'r+');
-  writeSync(log, 'X', 30);
-  closeSync(log);
+  cluster.damageLog(node);
 
   await eventually('the node has joined again', () =>
     /is damaged.* listens on/s.test(cluster.outputOf(node)) ? true : undefined,

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -36,6 +38,44 @@ it('a node that moves while another one is off names the command with which the 
   await cluster.kill(leader);
   await cluster.client.command('put k last');
   expect(cluster.outputOf(off)).not.toContain('warn');
+});
+
+it('a moved node that still has its first --peers rejoins at its new address', async () => {
+  const cluster = await RealCluster.start(3);
+  const leader = await cluster.leader();
+  const node = requirePresent(
+    cluster.nodes.find((each) => each !== leader),
+    'a follower',
+  );
+  await cluster.client.command('put k before');
+  await cluster.stop(node);
+  const url = await unusedUrl();
+  const start = ['node', 'run', '--data-dir', node.dataDir, '--listen', new URL(url).host, '--peers', cluster.peers];
+  const stop = async ({ child, ended }: RunningCommand) => child.kill('SIGTERM') && (await ended);
+  const waitUntilRejoined = (oldDirectory: string) =>
+    eventually(`it is a voter at its new address, with ${oldDirectory}`, async () => {
+      if (!existsSync(join(node.dataDir, oldDirectory))) return undefined;
+      const { members, configuration } = await cluster.client.status(url);
+      const isVoter = members.some((each) => each.id === node.id && each.url === url && each.part === 'voter');
+      return (isVoter && configuration.phase === 'stable') || undefined;
+    });
+
+  const moved = run(start);
+  await moved.line(/listens on/);
+  expect(await run(['config', 'add', `${node.id}=${url}`, '--server', leader.url]).ended).toMatchObject({ code: 0 });
+  await stop(moved);
+
+  cluster.damageLog(node);
+  const healing = run(start);
+  await waitUntilRejoined('before-rejoin-1');
+  await stop(healing);
+
+  // `raft node rejoin` uses the settings that the last start saved.
+  const restarted = run(start);
+  await restarted.line(/listens on/);
+  await stop(restarted);
+  run(['node', 'rejoin', '--data-dir', node.dataDir, '--server', leader.url]);
+  await waitUntilRejoined('before-rejoin-2');
 });
 
 function run(args: readonly string[]): RunningCommand {

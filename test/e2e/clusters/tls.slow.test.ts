@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { getStableMembership } from '../../../src/client/protocol/membership-plan.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
@@ -110,6 +111,17 @@ it('a cluster moves to TLS while it serves', async () => {
     return statuses.every((response) => response.status === 403) || undefined;
   });
   expect(decodeUtf8((await client.command('get encrypted')).response)).toContain('"yes"');
+
+  // Its saved address is still the `http` one from its first start.
+  const damaged = requirePresent(cluster.nodes[0], 'a node');
+  await cluster.kill(damaged);
+  cluster.damageLog(damaged);
+  cluster.restart(damaged);
+  await eventually('a damaged node has rejoined over TLS', async () => {
+    if (!cluster.outputOf(damaged).includes('moved the damaged data')) return undefined;
+    const { members } = await client.status(requirePresent(servers[0], 'its address'));
+    return members.some(({ id, part }) => id === damaged.id && part === 'voter') || undefined;
+  });
   client.close();
 });
 
