@@ -321,7 +321,13 @@ describe('whether a server would start', () => {
     const state = readFileSync(join(FIXTURES, 'vault/v1/vault.db'));
     await dir.write('vault.db', state);
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
-      suggestions: [expect.stringContaining('start Vault'), expect.stringContaining('cannot join')],
+      suggestions: expect.arrayContaining([
+        expect.stringContaining('start Vault'),
+        expect.stringMatching(/^If the others have a leader .* cannot join/),
+        expect.stringMatching(/^If none is intact, recover from vault.db/),
+        // There is no `raft` directory to move aside.
+        expect.stringMatching(/vault.db && mkdir \S+\/raft && .*peers.json$/),
+      ]),
     });
     await dir.write('vault.db', state.fill(0, 2 * 4096, 12 * 4096));
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({

@@ -101,9 +101,11 @@ export function suggestLocalStateRecovery(
   // Vault can start directly from `vault.db`. Consul and Nomad need the snapshot packed as a backup.
   if (startFromStateSteps !== undefined) {
     // `vault.db` lists the other servers too. Without `peers.json`, this server would wait for them.
+    const lacksRaftDirectory =
+      server.existingFileNames.includes('vault.db') && !server.existingFileNames.includes('raft');
     const peersFileCommands = [
       `peers=${formatPeersArgument(servers?.find((peer) => peer.id === id) ?? {})}`,
-      moveAside,
+      lacksRaftDirectory ? suggestStoppedTest(program, server) : moveAside,
       `mkdir ${directory}/raft && chown --reference=${directory} ${directory}/raft`,
       `echo "$peers" > ${directory}/raft/peers.json`,
     ];

@@ -20,7 +20,7 @@ import {
 import { formatServerList } from '../entry-decoder.ts';
 import { HashicorpReplay } from '../program-replay.ts';
 import type { StartupState } from '../snapshots.ts';
-import { suggestServerReplacement } from '../startup/advice.ts';
+import { suggestLocalStateRecovery, suggestServerReplacement } from '../startup/advice.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';
 
@@ -78,7 +78,10 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   }
   return [
     'If `vault operator raft list-peers` still lists this server, start Vault. The others will replicate the data to it.',
-    'If not, stop Vault and move vault.db away first. With that file, Vault is already initialized and cannot join.',
+    'If the others have a leader and do not list it, stop Vault and move vault.db away first. With that file, Vault is already initialized and cannot join.',
+    'If quorum is permanently lost, run `raft log diff --alone` on an intact server.',
+    ...suggestLocalStateRecovery('Vault', { ...server, state }, 'If none is intact,'),
+    `vault.db lists these servers: ${state.servers ?? 'none'}.`,
   ];
 }
 
