@@ -41,6 +41,9 @@ export interface RequestedChange extends NamespacedKey {
   readonly lockId?: string | undefined;
 }
 
+/** The values of `RequestedChange.op` that write a value. */
+export const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
+
 /** A member of an etcd, Consul, Nomad or Vault cluster. A single entry may provide only some of the fields. */
 export interface ForeignMember {
   /** The member ID, formatted as that system's own tools print it. */

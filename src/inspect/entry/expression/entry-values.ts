@@ -7,7 +7,7 @@ import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getEntryFeatureLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
-import { type LogEntry, qualifyKey, type RequestedChange } from '../../systems/foreign-entry.ts';
+import { type LogEntry, OPERATIONS_WITH_VALUE, qualifyKey, type RequestedChange } from '../../systems/foreign-entry.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -48,7 +48,7 @@ export class EntryVariables {
   #command: KvCommand | null | undefined;
 
   /** A transaction or a foreign entry can change many keys. `op`, `key` and `value` then describe `change`. */
-  constructor(entry: LogEntry, change: RequestedChange | undefined = entry.foreign?.payload.changes[0]) {
+  constructor(entry: LogEntry, change = findFirstChange(entry)) {
     this.#entry = entry;
     this.#change = change;
   }
@@ -114,7 +114,9 @@ export class EntryVariables {
 
   /** The value that the entry writes if it succeeds; null if it writes none. Not a `--where` variable. */
   get writtenValue(): string | null {
-    if (this.#change !== undefined) return this.#change.op === 'put' ? this.#change.value : null;
+    // Nomad encrypts the values of its variables.
+    if (this.#entry.foreign?.payload.nomad !== undefined) return null;
+    if (this.#change !== undefined) return OPERATIONS_WITH_VALUE.has(this.#change.op) ? this.#change.value : null;
     const command = this.#getFirstOperation();
     return command !== null && 'value' in command ? command.value : null;
   }
@@ -159,6 +161,10 @@ export class EntryVariables {
     if (this.#command === undefined) this.#command = parseKvPayload(this.payload);
     return this.#command;
   }
+}
+
+function findFirstChange({ foreign }: LogEntry): RequestedChange | undefined {
+  return foreign?.payload.changes[0] ?? foreign?.payload.nomad?.jobChanges[0];
 }
 
 export function parseKvPayload(payload: AnyPayload): KvCommand | null {

@@ -1,6 +1,12 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
-import type { EntryWrites, KeyWrite, LogEntry, RequestedChange } from '../foreign-entry.ts';
+import {
+  type EntryWrites,
+  type KeyWrite,
+  type LogEntry,
+  OPERATIONS_WITH_VALUE,
+  type RequestedChange,
+} from '../foreign-entry.ts';
 import type { ForeignFormat } from '../log-format.ts';
 import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
@@ -100,8 +106,6 @@ function createEntryDecoder(
       .at(-1);
   };
 }
-
-const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
 
 /** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */
 function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
