@@ -106,6 +106,14 @@ it('an apply that overflows the stack gets advice about the stack, not about inv
   });
 });
 
+it('an apply that builds too long a string is not told to add memory', async () => {
+  const [one] = await start(temporaryDirectory(), [untyped(() => ''.padEnd(2 ** 32), [])]);
+  if (one === undefined) return expect.unreachable();
+  await expect(clientOf([one]).command('x')).rejects.toMatchObject({
+    suggestions: [expect.stringMatching(/^More memory does not raise this limit/), expect.any(String)],
+  });
+});
+
 it('a caller in the process, and the client of a series, hear of it too', async () => {
   const indexes: number[] = [];
   const [one] = await start(temporaryDirectory(), [untyped(fails, indexes)]);

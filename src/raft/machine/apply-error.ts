@@ -3,8 +3,10 @@ import { RaftError } from '../../lib/errors.ts';
 import type { LogIndex } from '../model/brands.ts';
 
 /** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only the message identifies it. */
-const RESOURCE_ERROR_PATTERN =
-  /^(Maximum call stack size exceeded|Array buffer allocation failed|Invalid string length|(Map|Set) maximum size exceeded)$/;
+const RESOURCE_ERROR_PATTERN = /^(Maximum call stack size exceeded|Array buffer allocation failed)$/;
+
+/** V8's size limits. No flag raises them, but they can differ between versions of Node.js. */
+const SIZE_LIMIT_PATTERN = /^(Invalid string length|(Map|Set) maximum size exceeded)$/;
 
 interface ApplyFault {
   /** What `apply` did, such as "returned a string". */
@@ -43,15 +45,19 @@ export class ApplyError extends RaftError {
 export function isResourceError(error: unknown): boolean {
   // Inspect only native errors: a machine may throw a client's input, which could imitate a `RangeError`.
   const { name, message, code } = Object(types.isNativeError(error) && error);
-  return (name === 'RangeError' && RESOURCE_ERROR_PATTERN.test(message)) || code === 'ERR_MEMORY_ALLOCATION_FAILED';
+  if (code === 'ERR_MEMORY_ALLOCATION_FAILED') return true;
+  return name === 'RangeError' && (RESOURCE_ERROR_PATTERN.test(message) || SIZE_LIMIT_PATTERN.test(message));
 }
 
 export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
+  const resourceAdvice = SIZE_LIMIT_PATTERN.test(text)
+    ? 'More memory does not raise this limit. Restart every server with equivalent code that stays below it.'
+    : 'Restart every server with more stack or memory, or with equivalent code that needs less.';
   return {
     behavior: `threw "${text}"`,
     advice: isResourceError(cause)
-      ? 'Restart every server with more stack or memory, or with equivalent code that needs less.'
+      ? resourceAdvice
       : 'Fix apply on every server. Report an invalid command in the response, not with an exception.',
     cause,
   };
