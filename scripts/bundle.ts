@@ -16,6 +16,8 @@ function packageOf(input: string): string | undefined {
 function licenceOf(directory: string): string {
   const { name, version, license } = JSON.parse(readFileSync(join(ROOT, directory, 'package.json'), 'utf8'));
   const file = readdirSync(join(ROOT, directory)).find((item) => /^licen[cs]e/i.test(item));
-  const text = file === undefined ? '' : readFileSync(join(ROOT, directory, file), 'utf8').trim();
+  // A package that is published without its license needs a copy in `scripts/licenses`, or the build fails.
+  const path = file === undefined ? join('scripts/licenses', `${name}.txt`) : join(directory, file);
+  const text = readFileSync(join(ROOT, path), 'utf8').trim();
   return `${name} ${version} (${license})\n\n${text}\n\n${'-'.repeat(80)}\n`;
 }
