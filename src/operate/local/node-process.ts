@@ -62,7 +62,7 @@ export async function listLiveNodes({ nodes }: Cluster, lookup?: ProcessLookup):
 
 /**
  * Signals a node's process and returns its identity; undefined if it is stopped. To rule out a reused pid, the start
- * time and boot id must match the lock, and any response from the node's address must have the node's id.
+ * time and boot id must match the lock, and any plain HTTP response from its address must have the node's id.
  */
 export async function signalNode(
   node: ClusterNode,
