@@ -1,6 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-acceptor.ts';
+import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 
@@ -9,11 +9,6 @@ export interface NodeTlsSettings {
   readonly files: readonly string[];
   /** Whether to also accept plaintext connections, with full access, while a cluster migrates to TLS. */
   readonly acceptsPlain: boolean;
-}
-
-/** Switches to `https` if the node requires TLS. Addresses that it saved before a migration to TLS are still `http`. */
-export function upgradeScheme(url: string, tls: NodeTlsSettings | undefined): string {
-  return isPlaintextForbidden(url, tls) ? url.replace('http:', 'https:') : url;
 }
 
 /** Errors: `no-such-file`, `not-permitted`, and `configuration` if the certificate is not for this node. */

@@ -1,5 +1,4 @@
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
-import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
@@ -9,8 +8,7 @@ import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { NodeDisk } from '../../raft/storage/node-disk.ts';
 import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
-import { upgradeScheme } from '../node-tls.ts';
-import { type NodeOptions, toStartupSettings, updateOwnAddress } from '../open-node.ts';
+import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
@@ -57,24 +55,19 @@ async function retryRejoin(
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
-      const members = await requireMembership(targetCluster, {
-        id,
-        clusterId: identity?.clusterId,
-        join: options.join,
-      });
-      const current = updateOwnAddress(options, members);
+      await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
       const { oldDataDir, join } = await prepareRejoin({
         dataDir,
         id,
         targetCluster,
         certificate: credentials,
-        startup: toStartupSettings(current),
+        startup: toStartupSettings(options),
         lock,
         withProgress: (_client, _view, change) => change(),
       });
       logger.info(`moved the damaged data to ${oldDataDir}`);
       const healed = { atMs: Date.now(), oldDataDir };
-      return { ...current, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
+      return { ...options, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
       const { code, message } = toRaftError(error);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
@@ -95,18 +88,17 @@ async function retryRejoin(
   return null;
 }
 
-/** Returns the members. Throws if the cluster has a different id, or this node is neither one nor about to join. */
+/** Throws if the cluster has a different id, or if this node is neither a member nor about to join. */
 async function requireMembership(
   targetCluster: ClusterEndpoints,
   self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
-): Promise<readonly MemberStatus[]> {
+): Promise<void> {
   const { clusterId, members } = await fetchLeaderStatus(targetCluster);
   const member = members.find(({ id }) => id === self.id);
   if (self.clusterId !== undefined && self.clusterId !== clusterId)
     throw new RaftError('configuration', 'The other nodes belong to another cluster.');
   if (member === undefined && self.join === undefined)
     throw new RaftError('removed', 'This node was removed from the cluster.');
-  return members;
 }
 
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
@@ -119,5 +111,5 @@ async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | un
     ...(identity?.peers ?? []),
   ];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
-  return [...new Set([...urls, ...(joinOptions?.servers ?? [])].map((url) => upgradeScheme(url, options.tls)))];
+  return [...new Set([...urls, ...(joinOptions?.servers ?? [])])];
 }

@@ -13,7 +13,7 @@ const CHUNK_PAUSE_MS = 250;
 const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
-  readonly store: Pick<LogStore, 'firstIndex' | 'read'>;
+  readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'isFindable'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -59,6 +59,8 @@ export class Scrubber {
     const { store } = this.#deps;
     let nextIndex: LogIndex = store.firstIndex();
     for (;;) {
+      // Reading a deleted segment would stop the node, whose state in memory may be the last copy.
+      if ((await store.isFindable?.().catch(() => true)) === false) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
       const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
