@@ -126,7 +126,7 @@ function suggestDefrag(members: readonly EtcdMember[], { etcdctl, advice }: Etcd
   ];
 }
 
-/** A learner refuses every request except for its status and serializable reads. */
+/** A learner refuses most `etcdctl` commands. */
 function listVoters(members: readonly EtcdMember[]): readonly EtcdMember[] {
   return members.filter(({ isLearner }) => !isLearner);
 }
@@ -171,9 +171,7 @@ export const findDivergedRevisions: EtcdRule = (observation, { etcdctl }) => {
   const message = `The data differs between members: after the same log entry, the revision is ${revisions}.`;
   const suggestions = [
     'Stop the clients, then back up each side and compare:',
-    ...groups.map(({ members, file }) =>
-      etcdctl([...listVoters(members), ...members].slice(0, 1), `snapshot save ${file}`),
-    ),
+    ...groups.map(({ members, file }) => etcdctl(members.slice(0, 1), `snapshot save ${file}`)),
     ...others.map(({ file }) => `raft log diff --keys ${first.file} ${file}`),
     'Choose the backup to keep, and restore that same file on every member.',
   ];

@@ -141,7 +141,7 @@ export function formatEtcdctl(members: readonly ForeignMember[], tlsFlags: strin
 
 /** Returns the commands that free the space of old revisions. The backup keeps the history that they destroy. */
 export function suggestCompaction(members: readonly ForeignMember[], revision: string, tlsFlags: string) {
-  // `snapshot save` accepts only one endpoint, and a learner refuses all of these commands.
+  // `snapshot save` accepts only one endpoint, and a learner refuses the other commands.
   const etcdctl = formatEtcdctl([...members.filter(({ isLearner }) => !isLearner), ...members].slice(0, 1), tlsFlags);
   return {
     backup: `${etcdctl} snapshot save before-compact-${revision}.db`,
