@@ -50,6 +50,13 @@ export async function checkSnapshot(read: ReadFile): Promise<SnapshotInfo | unde
   return fileBytes === undefined || infoBlock === undefined ? undefined : decodeInfo(infoBlock);
 }
 
+/** Reads only the metadata, which can be intact even if the state is damaged. */
+export async function readSnapshotInfo(read: ReadFile): Promise<SnapshotInfo | undefined> {
+  const length = decodeBlockLength(await read(SNAPSHOT_MAGIC.length, BLOCK_HEADER_BYTES)) ?? 0;
+  const content = decodeBlock(0, await read(SNAPSHOT_MAGIC.length, BLOCK_HEADER_BYTES + length));
+  return content && decodeInfo(content);
+}
+
 export async function hasSnapshotMagic(read: ReadFile): Promise<boolean> {
   return areBytesEqual(await read(0, SNAPSHOT_MAGIC.length), SNAPSHOT_MAGIC);
 }

@@ -20,6 +20,7 @@ import { NODE_FILE } from '../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../raft/timing.ts';
 import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import type { NodeOptions } from './open-node.ts';
+import { chooseOwnUrl } from './own-address.ts';
 import type { StartupSettings } from './startup-settings.ts';
 
 /** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
@@ -76,7 +77,10 @@ export function resolveNodeSettings(
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
   const getReachableUrl = () => selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format);
-  if (join !== undefined) return { ...settings, join, peers: undefined, advertise: advertise ?? getReachableUrl() };
+  if (join !== undefined) {
+    const ownUrl = chooseOwnUrl({ advertise: getReachableUrl(), listen, tls }, advertise);
+    return { ...settings, join, peers: undefined, advertise: ownUrl };
+  }
   const isSingleNode = isFirstStart && flags.peers === undefined;
   const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { MemberStatus, NodeReport } from '../client/protocol/schema.ts';
+import type { NodeReport } from '../client/protocol/schema.ts';
 import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
@@ -24,7 +24,8 @@ import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
-import { loadNodeTls, upgradeScheme } from './node-tls.ts';
+import { loadNodeTls } from './node-tls.ts';
+import { upgradeScheme } from './own-address.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
 
@@ -120,7 +121,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     const url = await network.listen();
     await lock.update({ url });
     await server.start();
-    await saveStartupSettings(disk, toStartupSettings(updateOwnAddress(options, server.status().members)));
+    await saveStartupSettings(disk, toStartupSettings(options));
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
     const startState = { credentials: tls?.credentials, hadEntriesAtStartup };
@@ -151,15 +152,6 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
 
 function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
   return new Map(moved.flatMap(({ id, url }) => (url === undefined ? [] : [[id, url] as const])));
-}
-
-/** Replaces an address from `peers` with the one in `members`: `peers` must stay the same even after a node moves. */
-export function updateOwnAddress(
-  options: NodeOptions,
-  members: readonly Pick<MemberStatus, 'id' | 'url'>[],
-): NodeOptions {
-  if (options.peers === undefined || options.advertise === undefined) return options;
-  return { ...options, advertise: members.find(({ id }) => id === options.id)?.url ?? options.advertise };
 }
 
 /** Extracts the options that are saved for the next start. */

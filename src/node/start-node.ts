@@ -15,8 +15,8 @@ import type { ServiceStatus } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
-import { upgradeScheme } from './node-tls.ts';
 import type { NodeOptions, RunningNode } from './open-node.ts';
+import { chooseOwnUrl, upgradeScheme } from './own-address.ts';
 import { runNode } from './run-node.ts';
 import { resolveStartOptions, type StartNodeOptions } from './start-options.ts';
 
@@ -81,7 +81,9 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
   const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options);
-  const url = upgradeScheme(settings.advertise ?? getCurrent().url, settings.tls);
+  const { server, url: listenUrl } = getCurrent();
+  const member = server.isRunning ? server.status().members.find(({ id }) => id === settings.id) : undefined;
+  const url = upgradeScheme(chooseOwnUrl(settings, member?.url) ?? listenUrl, settings.tls);
   const caller = new LocalCaller(() => getCurrent().server);
   const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
   let wasStoppedRead = false;

@@ -80,6 +80,14 @@ describe('the settings of a new node', () => {
   });
 });
 
+it('an interrupted rejoin resumes at the address it saved, although --peers has the one from before a move', () => {
+  const listen = { host: '10.1.0.1', port: 7600 };
+  const join = { servers: ['http://10.1.0.2:7600'], part: 'voter' } as const;
+  const first = resolveNodeSettings({ id: nodeId('1'), listen, join, insecure: true }, undefined, dataDir);
+
+  expect(resolveNodeSettings({ listen, peers: PEERS }, first, dataDir).advertise).toBe('http://10.1.0.1:7600');
+});
+
 describe('the settings of a node', () => {
   const last = {
     id: nodeId('7'),

@@ -15,9 +15,14 @@ import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
-import { upgradeScheme } from '../../node/node-tls.ts';
+import { upgradeScheme } from '../../node/own-address.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
-import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
+import {
+  prepareRejoin,
+  readRecordedMembers,
+  removeStoppedMember,
+  requireCanRejoin,
+} from '../../node/recovery/rejoin.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -109,7 +114,7 @@ foreground.`;
     const startupSettings = await readStartupSettings(dataDir);
     if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);
     if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
-    const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings) : [];
+    const peerUrls = flags.server === undefined ? await readPeerUrls(dataDir, startupSettings) : [];
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const servers = peerUrls.length > 0 ? peerUrls : await findOtherMembers(dataDir, flags);
@@ -171,7 +176,10 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
   }
 }
 
-async function readInitialPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
+/** Returns the peers of an initial member, as of its first start and its latest configuration. Otherwise, none. */
+async function readPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
-  return peers.filter((peer) => peer.id !== id).map(({ url }) => upgradeScheme(url, tls));
+  if (peers.every((peer) => peer.id === id)) return [];
+  const others = [...(await readRecordedMembers(dataDir)), ...peers].filter((peer) => peer.id !== id);
+  return [...new Set(others.flatMap(({ url }) => (url ? upgradeScheme(url, tls) : [])))];
 }

@@ -5,11 +5,10 @@ import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
-import { NodeDisk } from '../../raft/storage/node-disk.ts';
-import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
-import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
+import { upgradeScheme } from '../own-address.ts';
+import { fetchLeaderStatus, prepareRejoin, readRecordedMembers } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
@@ -56,7 +55,7 @@ async function retryRejoin(
   while (!signal.aborted) {
     try {
       await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
-      const { oldDataDir, join } = await prepareRejoin({
+      const { oldDataDir, ...rejoin } = await prepareRejoin({
         dataDir,
         id,
         targetCluster,
@@ -67,7 +66,7 @@ async function retryRejoin(
       });
       logger.info(`moved the damaged data to ${oldDataDir}`);
       const healed = { atMs: Date.now(), oldDataDir };
-      return { ...options, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
+      return { ...options, ...rejoin, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize' };
     } catch (error) {
       const { code, message } = toRaftError(error);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
@@ -104,12 +103,7 @@ async function requireMembership(
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
 async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | undefined): Promise<readonly string[]> {
   const { id, dataDir, peers = [], moved: movedPeers = [], join: joinOptions } = options;
-  const members = [
-    ...movedPeers,
-    ...peers,
-    ...(await NodeDisk.create(dataDir).then(readLastMembers, () => [])),
-    ...(identity?.peers ?? []),
-  ];
+  const members = [...movedPeers, ...peers, ...(await readRecordedMembers(dataDir)), ...(identity?.peers ?? [])];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
-  return [...new Set([...urls, ...(joinOptions?.servers ?? [])])];
+  return [...new Set([...urls, ...(joinOptions?.servers ?? [])].map((url) => upgradeScheme(url, options.tls)))];
 }

@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { checkSnapshot, encodeSnapshot, readSnapshot } from '../../logfmt/snapshot.ts';
+import { checkSnapshot, encodeSnapshot, readSnapshot, readSnapshotInfo } from '../../logfmt/snapshot.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
 import type { Snapshot, SnapshotInfo } from '../model/snapshot.ts';
 import type { SavedSnapshot, SaveOptions, SnapshotStore } from '../ports.ts';
@@ -43,6 +43,15 @@ export class SnapshotFiles implements SnapshotStore {
       const snapshot = await this.#readFile(path, readSnapshot);
       if (snapshot?.info.index === index) return snapshot;
       warnings.push(`${path} is damaged. The node continues without it.`);
+    }
+    return undefined;
+  }
+
+  /** Returns the metadata of the newest snapshot in which it is intact, without verifying the state. */
+  async findNewestInfo(): Promise<SnapshotInfo | undefined> {
+    for (const index of (await this.#listIndexes()).reverse()) {
+      const info = await this.#readFile(getSnapshotPath(index), readSnapshotInfo);
+      if (info !== undefined) return info;
     }
     return undefined;
   }

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
@@ -65,17 +65,30 @@ it('a moved node that still has its first --peers rejoins at its new address', a
   expect(await run(['config', 'add', `${node.id}=${url}`, '--server', leader.url]).ended).toMatchObject({ code: 0 });
   await stop(moved);
 
-  cluster.damageLog(node);
-  const healing = run(start);
+  const rejoining = run(['node', 'rejoin', '--data-dir', node.dataDir, '--server', leader.url]);
   await waitUntilRejoined('before-rejoin-1');
-  await stop(healing);
+  await stop(rejoining);
 
-  // `raft node rejoin` uses the settings that the last start saved.
-  const restarted = run(start);
-  await restarted.line(/listens on/);
-  await stop(restarted);
-  run(['node', 'rejoin', '--data-dir', node.dataDir, '--server', leader.url]);
+  cluster.damageLog(node);
+  run(start);
   await waitUntilRejoined('before-rejoin-2');
+});
+
+it('a node whose log is gone finds the members that joined later in its snapshot', async () => {
+  const cluster = await RealCluster.start(1);
+  const first = requirePresent(cluster.nodes[0], 'a node');
+  const others = [await cluster.join(), await cluster.join()];
+  while (
+    !existsSync(join(first.dataDir, 'snapshots')) ||
+    !readdirSync(join(first.dataDir, 'snapshots')).some((name) => name.endsWith('.snapshot'))
+  )
+    await cluster.client.command(`put k ${'x'.repeat(900_000)}`);
+  await cluster.stop(first);
+  rmSync(join(first.dataDir, 'log'), { recursive: true });
+
+  cluster.restart(first);
+  await eventually('it is a voter again', () => /is now a voter/.test(cluster.outputOf(first)) || undefined);
+  expect(cluster.running()).toEqual([first, ...others]);
 });
 
 function run(args: readonly string[]): RunningCommand {

@@ -11,6 +11,7 @@ import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Writers } from '../../support/writers.ts';
+import { startRaft } from '../commands/runner.ts';
 
 const DAYS = 1;
 
@@ -122,6 +123,13 @@ it('a cluster moves to TLS while it serves', async () => {
     const { members } = await client.status(requirePresent(servers[0], 'its address'));
     return members.some(({ id, part }) => id === damaged.id && part === 'voter') || undefined;
   });
+
+  // Without `--server`, `raft node rejoin` asks the initial peers, whose addresses are `http` too.
+  const other = requirePresent(cluster.nodes[1], 'a node');
+  await cluster.stop(other);
+  const rejoining = startRaft(['node', 'rejoin', '--data-dir', other.dataDir]);
+  onTestFinished(() => void rejoining.child.kill('SIGKILL'));
+  await rejoining.line(/this node is now a voter/);
   client.close();
 });
 
