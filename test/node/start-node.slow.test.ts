@@ -312,3 +312,17 @@ it.each([
 ])('refuses the options %j', async (options, message) => {
   await expect(startNode({ dataDir: temporaryDirectory(), ...options })).rejects.toEqual(failure('usage', message));
 });
+
+it('a node that has moved, but keeps its first peers, has its new address as url', async () => {
+  const { getOptions } = await planCluster(1);
+  const first = await stopAfterTest(startNode(getOptions(0)));
+  await first.client.command('put k v', PATIENT);
+  await first.stop();
+  const movedOptions = { ...getOptions(0), listen: getOptions(1).listen };
+  const url = `http://${movedOptions.listen}`;
+  const moved = await stopAfterTest(startNode(movedOptions));
+  expect(await raft(['config', 'add', `1=${url}`, '--server', url])).toMatchObject({ code: 0 });
+  await moved.stop();
+
+  expect((await stopAfterTest(startNode(movedOptions))).url).toBe(url);
+});
