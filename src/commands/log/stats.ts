@@ -61,12 +61,18 @@ backup, counts rows by type or key prefix.`;
     const file = await getReadablePath(log);
     // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
+    const noteIgnoredFilters = () => {
+      if (Object.keys(selectionFlags).some((name) => name in flags))
+        this.note('Filters are ignored: this is not a log.');
+    };
     if (stateFileUsage !== undefined) {
+      noteIgnoredFilters();
       const space = { ...stateFileUsage, file: log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
     const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
     if (rows !== undefined) {
+      noteIgnoredFilters();
       const backup = { file: log, index, term, groups: listGroupsBySize(rows) };
       return this.printResult({ backup }, () => renderBackupStats(log, index, backup.groups));
     }

@@ -157,12 +157,14 @@ it('raft log stats shows what takes the space in a backup, also from standard in
   const backup = fixturePath('etcd/backup.db');
   const [file, input] = await Promise.all([
     raft(['log', 'stats', backup, '--json']),
-    raft(['log', 'stats', '-'], { input: await readFile(backup) }),
+    raft(['log', 'stats', '-', '--since', '15m'], { input: await readFile(backup) }),
   ]);
   expect(JSON.parse(file.stdout)).toMatchObject({
     space: { file: backup, isExact: true, parts: [{ name: 'currentKeys', bytes: 1459 }, {}, {}, {}, {}] },
   });
   expect(input).toMatchObject({ code: 0, stdout: expect.stringContaining(' defrag --cluster') });
+  expect(input.stderr).toContain('Filters are ignored');
+  expect(file.stderr).not.toContain('Filters');
 });
 
 describe('raft log repair', () => {
