@@ -59,7 +59,8 @@ export class Scrubber {
     const { store } = this.#deps;
     let nextIndex: LogIndex = store.firstIndex();
     for (;;) {
-      // Reading a deleted segment would stop the node, whose state in memory may be the last copy.
+      // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
+      // segments too: the node already reports its log as lost, and replaces all of it at the next start.
       if ((await store.isFindable?.().catch(() => true)) === false) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));

@@ -6,12 +6,12 @@ import { Scrubber } from '../../../../src/raft/runtime/maintenance/scrubber.ts';
 import { unused } from '../../../support/unused-store.ts';
 
 /** Runs one pass over a log that cannot be read, and returns the failures that the scrubber reports. */
-async function scrubUnreadableLog(isFindable: boolean): Promise<readonly unknown[]> {
+async function scrubUnreadableLog(isFindable: () => Promise<boolean>): Promise<readonly unknown[]> {
   const onFailure = vi.fn();
   const scrubber: Scrubber = new Scrubber({
     store: {
       firstIndex: () => logIndex(1),
-      isFindable: async () => isFindable,
+      isFindable,
       read: () => Promise.reject(new RaftError('damaged', 'The segment is damaged.')),
     },
     snapshots: {
@@ -29,10 +29,11 @@ async function scrubUnreadableLog(isFindable: boolean): Promise<readonly unknown
   return onFailure.mock.calls.flat();
 }
 
-it('a damaged log stops the node', async () => {
-  expect(await scrubUnreadableLog(true)).toMatchObject([{ code: 'damaged' }]);
+it('a damaged log stops the node, even if its directory cannot be listed', async () => {
+  expect(await scrubUnreadableLog(async () => true)).toMatchObject([{ code: 'damaged' }]);
+  expect(await scrubUnreadableLog(() => Promise.reject(new Error('EMFILE')))).toMatchObject([{ code: 'damaged' }]);
 });
 
 it('a deleted log does not stop the node, whose state may be the last copy', async () => {
-  expect(await scrubUnreadableLog(false)).toEqual([]);
+  expect(await scrubUnreadableLog(async () => false)).toEqual([]);
 });
