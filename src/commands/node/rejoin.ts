@@ -13,16 +13,13 @@ import { clearVariables } from '../../cli/node/variables.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
 import { upgradeScheme } from '../../node/own-address.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
-import {
-  prepareRejoin,
-  readRecordedMembers,
-  removeStoppedMember,
-  requireCanRejoin,
-} from '../../node/recovery/rejoin.ts';
+import { confirmPeers, readRecordedPeers } from '../../node/recovery/recorded-peers.ts';
+import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -114,9 +111,9 @@ foreground.`;
     const startupSettings = await readStartupSettings(dataDir);
     if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);
     if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
-    const peerUrls = flags.server === undefined ? await readPeerUrls(dataDir, startupSettings) : [];
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
+    const peerUrls = flags.server === undefined ? await findPeerUrls(dataDir, startupSettings, clientCredentials) : [];
     const servers = peerUrls.length > 0 ? peerUrls : await findOtherMembers(dataDir, flags);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
@@ -176,10 +173,16 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
   }
 }
 
-/** Returns the peers of an initial member, as of its first start and its latest configuration. Otherwise, none. */
-async function readPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
+/** Returns the initial peers, and later ones that answer. Returns none for a node that has no initial peers. */
+async function findPeerUrls(
+  dataDir: string,
+  settings: StartupSettings,
+  credentials: Credentials | undefined,
+): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
-  if (peers.every((peer) => peer.id === id)) return [];
-  const others = [...(await readRecordedMembers(dataDir)), ...peers].filter((peer) => peer.id !== id);
-  return [...new Set(others.flatMap(({ url }) => (url ? upgradeScheme(url, tls) : [])))];
+  const initialUrls = peers.filter(({ id }) => id !== settings.id).map(({ url }) => upgradeScheme(url, settings.tls));
+  if (initialUrls.length === 0) return [];
+  return [
+    ...new Set([...initialUrls, ...(await confirmPeers(await readRecordedPeers(dataDir, settings), credentials))]),
+  ];
 }

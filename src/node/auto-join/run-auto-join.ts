@@ -28,7 +28,7 @@ interface Context {
 }
 
 /** How to start the node. `isJoining`: a leader has just been found, and the node asks it to be added. */
-type Start = Pick<NodeOptions, 'join' | 'healed'> & { readonly isJoining: boolean };
+type Start = Pick<NodeOptions, 'join' | 'healed' | 'advertise'> & { readonly isJoining: boolean };
 
 /** Like `runNode`, but bootstraps, joins or rejoins as the volume requires, and waits for as long as that takes. */
 export async function runAutoJoin(
@@ -123,7 +123,7 @@ async function tryToJoin(context: Context, node: WaitingNode, state: Volume['sta
   const servers = (leader?.members ?? []).flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
   if (decision.type === 'join') return { join: { servers, part: 'voter' }, isJoining: true };
   const credentials = context.tls?.credentials;
-  const { oldDataDir, join } = await prepareRejoin({
+  const { oldDataDir, ...rejoin } = await prepareRejoin({
     dataDir,
     id,
     targetCluster: { servers, localCluster: undefined, credentials, clusterId: leader?.clusterId },
@@ -133,7 +133,7 @@ async function tryToJoin(context: Context, node: WaitingNode, state: Volume['sta
     withProgress: (_client, _view, change) => change(),
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
-  return { join, isJoining: true, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
+  return { ...rejoin, isJoining: true, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
 }
 
 async function askLeader({ options, seeds, tls }: Context, state: Volume['state']) {

@@ -23,13 +23,10 @@ import { parseErrorBody } from '../../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
-import { getQuorumSize, listAllMembers, type Member } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
-import { NodeDisk } from '../../raft/storage/node-disk.ts';
-import { readLastMembers } from '../../raft/storage/scan-log.ts';
-import { SnapshotFiles } from '../../raft/storage/snapshots.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
 import type { JoinOptions } from '../join-cluster.ts';
@@ -146,14 +143,6 @@ function toJoinSuffrage({ part }: Pick<MemberStatus, 'part'>): JoinSuffrage {
 export async function requireCanRejoin(targetCluster: ClusterEndpoints, node: RejoiningNode): Promise<void> {
   const leader = await requireQuorumWithout(targetCluster, node.id);
   await requireLeaderWouldAdmit(leader, node);
-}
-
-/** Returns the latest members in a possibly damaged data directory. After compaction, only a snapshot has them. */
-export async function readRecordedMembers(dataDir: string): Promise<readonly Member[]> {
-  const disk = await NodeDisk.create(dataDir).catch(() => undefined);
-  if (disk === undefined) return [];
-  const snapshot = await new SnapshotFiles(disk).findNewestInfo().catch(() => undefined);
-  return [...(await readLastMembers(disk)), ...(snapshot ? listAllMembers(snapshot.configuration.configuration) : [])];
 }
 
 export async function fetchLeaderStatus(targetCluster: ClusterEndpoints): Promise<NodeStatus> {

@@ -5,10 +5,13 @@ import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
+import { NodeDisk } from '../../raft/storage/node-disk.ts';
+import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
-import { fetchLeaderStatus, prepareRejoin, readRecordedMembers } from './rejoin.ts';
+import { confirmPeers, readRecordedPeers } from './recorded-peers.ts';
+import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
@@ -45,15 +48,18 @@ async function retryRejoin(
 ): Promise<NodeOptions | null> {
   const { dataDir, id, logger } = options;
   const identity = await readNodeIdentity(dataDir);
-  const servers = await collectPeerUrls(options, identity);
-  if (servers.length === 0) throw damageError;
+  const peerUrls = await collectPeerUrls(options, identity);
+  const recorded = await readRecordedPeers(dataDir, options);
+  if (peerUrls.length + recorded.urls.length === 0) throw damageError;
   logger.warn(`${damageError.message} This node will copy the data from the other nodes again.`);
   let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
-  const targetCluster = { servers, localCluster: undefined, credentials };
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
+      const servers = [...new Set([...peerUrls, ...(await confirmPeers(recorded, credentials))])];
+      if (servers.length === 0) throw new RaftError('unreachable', 'None of the other members answered.');
+      const targetCluster = { servers, localCluster: undefined, credentials };
       await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
       const { oldDataDir, ...rejoin } = await prepareRejoin({
         dataDir,
@@ -103,7 +109,12 @@ async function requireMembership(
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
 async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | undefined): Promise<readonly string[]> {
   const { id, dataDir, peers = [], moved: movedPeers = [], join: joinOptions } = options;
-  const members = [...movedPeers, ...peers, ...(await readRecordedMembers(dataDir)), ...(identity?.peers ?? [])];
+  const members = [
+    ...movedPeers,
+    ...peers,
+    ...(await NodeDisk.create(dataDir).then(readLastMembers, () => [])),
+    ...(identity?.peers ?? []),
+  ];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
   return [...new Set([...urls, ...(joinOptions?.servers ?? [])].map((url) => upgradeScheme(url, options.tls)))];
 }
