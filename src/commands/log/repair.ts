@@ -89,7 +89,7 @@ pass --apply while a node is using the log.`;
     }
     if (flags.apply) return await this.#applyRepair(damagedLog.location, donorLog);
     const plan = await buildRepairPlan(damagedLog.location, donorLog);
-    await this.#printPlan(plan, 'this would be lost:');
+    await this.#printPlan(plan, 'what would be lost:');
     if (plan.verdict === 'repairable' && !this.jsonEnabled()) await this.#suggestNextStep(plan, donorLog);
     return plan.verdict;
   }

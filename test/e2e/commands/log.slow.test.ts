@@ -167,7 +167,7 @@ describe('raft log repair', () => {
     expect(code).toBe(0);
     expect(stdout).toContain('do not copy the repaired file into a data directory');
     expect(stdout).toMatch(/\ntotal: 6 entries, index 4 to 9; 1 damaged range\n$/);
-    expect(stdout).toContain('\nthis would be lost:\n');
+    expect(stdout).toContain('\nwhat would be lost:\n');
     expect((await raft(['log', 'repair', path, '--apply'])).stdout).toContain('\nthis will be lost:\n');
   });
 
