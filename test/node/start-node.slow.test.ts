@@ -16,6 +16,7 @@ import {
 } from '../../src/index.ts';
 import { loadSnapshot } from '../../src/inspect/source/snapshot-file.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
@@ -325,4 +326,14 @@ it('a node that has moved, but keeps its first peers, has its new address as url
   await moved.stop();
 
   expect((await stopAfterTest(startNode(movedOptions))).url).toBe(url);
+});
+
+it('a node that now requires TLS has an https url, although its saved address is http', async () => {
+  const options = (await planCluster(1)).getOptions(0);
+  await (await stopAfterTest(startNode(options))).stop();
+  const authority = await CertificateAuthority.create(temporaryDirectory());
+  const tls = await authority.issueFile('node', { name: '1', role: 'peer', hosts: [], days: 1 });
+
+  const node = await stopAfterTest(startNode({ ...options, peers: undefined, tls }));
+  expect(node.url).toBe(`https://${options.listen}`);
 });

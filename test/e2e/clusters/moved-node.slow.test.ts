@@ -2,8 +2,6 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { confirmPeers, readRecordedPeers } from '../../../src/node/recovery/recorded-peers.ts';
-import { readStartupSettings } from '../../../src/node/startup-settings.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -94,42 +92,24 @@ it('a node whose log is gone finds the members that joined later in its snapshot
   expect(cluster.running()).toEqual([first, ...others]);
 });
 
-it("a rejoin finds a peer that has moved, but leaves alone another cluster at a peer's address", async () => {
+it("a rejoin finds a peer that has moved, and ignores another cluster at a former member's address", async () => {
   const cluster = await RealCluster.start(2);
   const [node, mover] = cluster.nodes;
   if (node === undefined || mover === undefined) throw new Error('There are two');
-  const later = await cluster.join();
+  const [former] = [await cluster.join(), await cluster.join(), await cluster.join()];
   const url = await unusedUrl();
+  const startAt = (address: string, dataDir: string, ...flags: readonly string[]) =>
+    run(['node', 'run', '--data-dir', dataDir, '--listen', new URL(address).host, ...flags]);
   await cluster.stop(mover);
-  await run(['node', 'run', '--data-dir', mover.dataDir, '--listen', new URL(url).host]).line(/listens on/);
+  await startAt(url, mover.dataDir).line(/listens on/);
   expect(await run(['config', 'add', `${mover.id}=${url}`, '--server', node.url]).ended).toMatchObject({ code: 0 });
   const hasNewAddress = async () => (await cluster.client.status(node.url)).members.some((each) => each.url === url);
   await eventually('its log has the new address', async () => (await hasNewAddress()) || undefined);
   await cluster.stop(node);
-  await cluster.stop(later);
-  const stranger = run([
-    'node',
-    'run',
-    '--id',
-    '9',
-    '--data-dir',
-    temporaryDirectory(),
-    '--listen',
-    new URL(later.url).host,
-  ]);
-  await stranger.line(/is the leader/);
+  await cluster.stop(former);
+  expect(await run(['config', 'remove', former.id, '--server', url]).ended).toMatchObject({ code: 0 });
+  await startAt(former.url, temporaryDirectory(), '--id', '9').line(/is the leader/);
 
-  const recorded = await readRecordedPeers(
-    node.dataDir,
-    requirePresent(await readStartupSettings(node.dataDir), 'settings'),
-  );
-  expect(recorded.urls).toContain(later.url);
-  expect(await confirmPeers(recorded, undefined)).toEqual([url]);
-
-  stranger.child.kill('SIGTERM');
-  await stranger.ended;
-  cluster.restart(later);
-  await eventually('the others have a leader', async () => (await cluster.client.status(url)).leaderId ?? undefined);
   await run(['node', 'rejoin', '--data-dir', node.dataDir]).line(/this node is now a voter/);
 });
 

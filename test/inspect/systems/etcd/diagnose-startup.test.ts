@@ -15,6 +15,7 @@ import {
 } from '../../../../src/inspect/systems/etcd/member-files.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { TempDir } from '../../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
@@ -98,6 +99,17 @@ describe('a member with intact files', () => {
     await dir.write(WAL, writer.entry(62, 1, alarm(1n, 1n)).state(1, 62).file());
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
     expect((await verify(dir.path)).advice.join('\n')).toContain('--endpoints=http://127.0.0.1:43010 snapshot save');
+  });
+
+  it('frees space through a voter if it is a learner, and says how to defragment itself', async () => {
+    await using dir = await TempDir.make();
+    unpackFixture('etcd/learner.tar.br', dir.path);
+    const writer = new WalWriter().begin(0x8916f64f10c9b572n).snapshot(0, 0);
+    for (let index = 1; index <= 8; index++) writer.put(index, 1);
+    await dir.write(WAL, writer.entry(9, 1, alarm(1n, 1n)).state(1, 9).file());
+    const advice = (await verify(dir.path)).advice.join('\n');
+    expect(advice).toContain('--endpoints=http://localhost:2379 compact');
+    expect(advice).toContain('etcdutl defrag --data-dir');
   });
 
   it('ignores bytes after its database, and an empty last log file', async () => {
