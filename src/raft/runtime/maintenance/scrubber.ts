@@ -60,7 +60,7 @@ export class Scrubber {
     let nextIndex: LogIndex = store.firstIndex();
     for (;;) {
       // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
-      // segments too: the node already reports its log as lost, and replaces all of it at the next start.
+      // segments too: the node already reports its log as lost, and its next start checks what is left.
       if ((await store.isFindable?.().catch(() => true)) === false) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
