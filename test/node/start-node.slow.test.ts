@@ -17,12 +17,12 @@ import {
 import { loadSnapshot } from '../../src/inspect/source/snapshot-file.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
-import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
 import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { queue, queueWithClear } from '../support/queue-machine.ts';
+import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -33,7 +33,7 @@ const failure = (code: string, message: string) =>
 /** Prepares the options of `size` initial members, and of one more node that joins them. */
 async function planCluster(size: number) {
   const directory = temporaryDirectory();
-  const addresses = (await findFreePorts(size + 1)).map((port) => `127.0.0.1:${port}`);
+  const addresses = (await reservePorts(size + 1)).map((port) => `127.0.0.1:${port}`);
   const peers = addresses.slice(0, size);
   const warnings: string[] = [];
   const logger = { info: () => {}, warn: (message: string) => warnings.push(message) };

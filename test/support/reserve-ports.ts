@@ -1,5 +1,11 @@
+import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { findFreePorts } from '../../src/operate/local/free-ports.ts';
+import { isPortFree, PORT_MAX } from '../../src/operate/local/free-ports.ts';
+
+/** Above Linux's ephemeral ports, and above those of `--base-port 0`, which does not know about reservations. */
+const PORT_MIN = 61_000;
+
+const ATTEMPTS_MAX = 10_000;
 
 /**
  * Finds free ports that no other test reserves, even while their nodes are down. A client that retries such a node would
@@ -7,8 +13,12 @@ import { findFreePorts } from '../../src/operate/local/free-ports.ts';
  */
 export async function reservePorts(count: number): Promise<readonly number[]> {
   const ports: number[] = [];
-  while (ports.length < count)
-    for (const port of await findFreePorts(count - ports.length)) if (await tryReserve(port)) ports.push(port);
+  for (let attempts = 0; ports.length < count; attempts++) {
+    if (attempts === ATTEMPTS_MAX) throw new Error('No port is left to reserve');
+    const port = randomInt(PORT_MIN, PORT_MAX + 1);
+    // Reserve first: `isPortFree` briefly listens, which could keep another test's node from starting.
+    if ((await tryReserve(port)) && (await isPortFree(port))) ports.push(port);
+  }
   return ports;
 }
 

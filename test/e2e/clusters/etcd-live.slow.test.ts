@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdWatcher } from '../../../src/operate/etcd/etcd-watcher.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { eventually } from '../../support/eventually.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** Its members, its first leader, the name of this member, and the version of the cluster. */
@@ -37,7 +37,7 @@ async function commitIndexAt(url: string): Promise<number> {
 }
 
 async function startEtcd(program: string): Promise<string> {
-  const [client, peer] = (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const [client, peer] = (await reservePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const options = {
     name: 'm1',
     'data-dir': temporaryDirectory(),

@@ -1,10 +1,10 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { raft, startRaft } from '../commands/runner.ts';
 
 it('a node that was restored from an old copy gets no vote, and rejoins as a new member', async () => {
@@ -51,7 +51,7 @@ it('a node that has lost its data gets no vote, at any address, until it has rej
   await isOutdated(cluster, lost);
   await cluster.kill(lost);
 
-  const [port] = await findFreePorts(1);
+  const [port] = await reservePorts(1);
   const servers = [leader.url, other.url].join(',');
   const blank = startRaft([
     'node',
@@ -81,7 +81,7 @@ describe('a copy that is started beside the living node', () => {
     await put(cluster, 'before');
     const copy = `${node.dataDir}-copy`;
     copyData(node.dataDir, copy);
-    const [port] = await findFreePorts(1);
+    const [port] = await reservePorts(1);
     const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', `127.0.0.1:${port}`];
     const refused = await raft(run);
     expect(refused.code).toBe(73);
@@ -121,7 +121,7 @@ it('a process on old data at the old address of a member that has moved gets no 
   await remembered(cluster, [leader, other], old);
   await cluster.kill(old);
   copyData(old.dataDir, `${old.dataDir}-moved`);
-  const [port] = await findFreePorts(1);
+  const [port] = await reservePorts(1);
   const url = `http://127.0.0.1:${port}`;
   const moved = startRaft(['node', 'run', '--data-dir', `${old.dataDir}-moved`, '--listen', `127.0.0.1:${port}`]);
   onTestFinished(() => void moved.child.kill('SIGKILL'));

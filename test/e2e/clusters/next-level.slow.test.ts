@@ -8,7 +8,6 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../src/lib/errors.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { restoreNode } from '../../../src/operate/recovery/restore-node.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
@@ -19,6 +18,7 @@ import { eventually } from '../../support/eventually.ts';
 import { nextRelease } from '../../support/next-release.ts';
 import { hasReleaseHistory, loadRelease } from '../../support/old-release.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it.runIf(hasReleaseHistory)(
@@ -101,7 +101,7 @@ it.runIf(hasReleaseHistory)(
 
 /** Runs a node of another version until it ends by itself. */
 async function runOnce(program: string, flags: readonly string[], dataDir = join(temporaryDirectory(), 'node')) {
-  const [port] = await findFreePorts(1);
+  const [port] = await reservePorts(1);
   const args = [program, 'node', 'run', '--data-dir', dataDir, '--listen', `127.0.0.1:${port}`, ...flags];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: 60_000 });
   const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')]);

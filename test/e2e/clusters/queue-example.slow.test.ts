@@ -5,13 +5,13 @@ import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished } from 'vitest';
 import queue from '../../../examples/queue/queue.ts';
 import { connect } from '../../../src/index.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { eventually } from '../../support/eventually.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('examples/queue: the leader of three processes runs the jobs, and the next one takes over', async () => {
   const directory = temporaryDirectory();
-  const servers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const servers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const workers = new Map<string, number>();
   const children = servers.map((address, position) => {
     const child = spawn(process.execPath, ['--import', 'tsx', 'examples/queue/server.ts'], {

@@ -6,9 +6,9 @@ import type { WatchTarget } from '../../../src/client/watch.ts';
 import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 import { raft, startRaft } from '../commands/runner.ts';
@@ -97,7 +97,7 @@ it('raft kv watch prints each change, waits while the majority is dead, and ends
 
 it('raft kv watch ends with 69 where nobody answers at the start', async () => {
   // A port that was free a moment ago: nobody listens there.
-  const nobody = ['--server', (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`).join(',')];
+  const nobody = ['--server', (await reservePorts(2)).map((port) => `http://127.0.0.1:${port}`).join(',')];
   const { code, stdout } = await raft(['kv', 'watch', 'k', '--json', ...nobody]);
   expect(code).toBe(69);
   expect(JSON.parse(stdout)).toMatchObject({

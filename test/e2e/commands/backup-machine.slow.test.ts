@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, defineMachine, startNode } from '../../../src/index.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { queue as fullQueue } from '../../support/queue-machine.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft, startRaft, unusedUrl } from './runner.ts';
 
@@ -33,7 +33,7 @@ async function startAndAdd(output: string, url: string): Promise<number> {
 
 it('restores and recovers a defined machine, with commands that work as printed', async () => {
   const directory = temporaryDirectory();
-  const peers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
     peers.map((listen, at) => startNode({ machine: queue, dataDir: join(directory, `node${at}`), listen, peers })),
   );

@@ -2,8 +2,8 @@ import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { type Ended, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
 
 /** What `expected.json` says of a damaged log. */
@@ -30,7 +30,7 @@ let ports: readonly number[];
 let template: string;
 
 beforeAll(async () => {
-  ports = await findFreePorts(3);
+  ports = await reservePorts(3);
   const directory = await temporaryDirectory();
   template = join(directory.path, 'node');
   const node = run(template);

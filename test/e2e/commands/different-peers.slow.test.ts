@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { patient, raft, startRaft, temporaryDirectory } from './runner.ts';
 
 it('new nodes that agree on --peers form their cluster, and the one with others ends and can be corrected', async () => {
   const directory = await temporaryDirectory();
-  const ports = await findFreePorts(4);
+  const ports = await reservePorts(4);
   const [one = '', two = '', three = '', four = ''] = ports.map((port, at) => `${at + 1}=http://127.0.0.1:${port}`);
   const dirOf = (id: string) => join(directory.path, id);
   const start = (id: string, ...peers: readonly string[]) =>

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
@@ -14,7 +14,7 @@ let port: number;
 beforeAll(async () => {
   before = await TestCluster.create('before');
   after = await TestCluster.create('after');
-  port = requirePresent((await findFreePorts(1))[0], 'a port');
+  port = requirePresent((await reservePorts(1))[0], 'a port');
   await before.do(`cluster up -n 1 --base-port ${port} --detach`);
   await before.put({ owner: 'before' });
   await before.do('cluster down');

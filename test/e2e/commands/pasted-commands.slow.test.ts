@@ -3,8 +3,8 @@ import { mkdir, open, symlink } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { quoteShellArg } from '../../../src/lib/text/quote.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { ROOT } from '../../docs/markdown.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { startRaft } from './runner.ts';
 
@@ -188,7 +188,7 @@ async function stopped(): Promise<readonly string[]> {
 describe('every printed command can be pasted', () => {
   it.each(ROWS)('when $when', async ({ given = [], typed, prints, leavesStopped = [] }) => {
     const place = await places();
-    const [port] = await findFreePorts(1);
+    const [port] = await reservePorts(1);
     const lineOf = (words: string): string =>
       `raft ${words.replace('PORT', String(port)).replace(/\b(DIR|TLS|SERVER)$/, (name) => place[name] ?? '')}`;
     for (const cause of given) {
@@ -209,7 +209,7 @@ describe('every printed command can be pasted', () => {
     const { DIR, SERVER } = await places();
     const authority = join(cluster.dir, 'tls');
     await paste(`raft tls issue --node 9 --host 127.0.0.1 --ca ${quoteShellArg(authority)}`);
-    const [port] = await findFreePorts(1);
+    const [port] = await reservePorts(1);
     const { url } = await cluster.node('node1');
     const flags = {
       id: '9',

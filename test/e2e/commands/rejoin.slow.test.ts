@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { raft, startRaft, temporaryDirectory } from './runner.ts';
 
@@ -31,7 +31,7 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
 it('a removed node prints the command that adds it again', async () => {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
-  const [first, second] = (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const [first, second] = (await reservePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const start = async (id: string) => {
     const place = ['--id', id, '--data-dir', join(path, id), '--peers', `1=${first},2=${second}`];
     const node = startRaft(['node', 'run', ...place]);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { type Ended, patient, raft, startRaft } from './runner.ts';
 
@@ -27,7 +27,7 @@ function commandsIn(output: string): readonly (readonly string[])[] {
 }
 
 async function restore(output: string, scheme: string): Promise<{ readonly url: string } & Ended> {
-  const [port] = await findFreePorts(1);
+  const [port] = await reservePorts(1);
   const url = `${scheme}://127.0.0.1:${port}`;
   const flags = ['--peers', `1=${url}`, '--output', output];
   return { url, ...(await raft(['snapshot', 'restore', 'backup', ...flags], { cwd })) };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { assert } from '../../../src/lib/assert.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 /** Ends a command that hangs, shortly before the test times out. */
@@ -135,7 +135,7 @@ export async function startNode(dataDir: string, ...flags: readonly string[]): P
 
 /** The URL of a port that nothing listens on. */
 export async function unusedUrl(): Promise<string> {
-  const [port] = await findFreePorts(1);
+  const [port] = await reservePorts(1);
   return `http://127.0.0.1:${port}`;
 }
 

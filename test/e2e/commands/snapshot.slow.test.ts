@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { type Ended, patient, raft, startRaft } from './runner.ts';
 
@@ -62,7 +62,7 @@ it('a new cluster starts with the state, and refuses nodes of the old one', asyn
 });
 
 it('the data directories of other members start where they are', async () => {
-  const [port = 0] = await findFreePorts(1);
+  const [port = 0] = await reservePorts(1);
   const output = join(dirname(cluster.dir), 'nodes');
   const url = `http://127.0.0.1:${port}`;
   const created = await run('snapshot', 'restore', file, '--peers', `7=${url}`, '--output', output, '--json');

@@ -7,12 +7,12 @@ import { openNode, type RunningNode } from '../../../src/node/open-node.ts';
 import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
 import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
 import { fakeService } from '../../raft/transport/nodes.ts';
 import { eventually } from '../../support/eventually.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { DescribedAnswers, type Description, requestsIn } from './described-answers.ts';
 
@@ -45,7 +45,7 @@ it('the description has each request that a node serves, but for those between n
 
 /** Starts a node with a store: the only voter of a cluster, or a learner in that of another node. */
 async function startStore(id: string, leader?: RunningNode): Promise<RunningNode> {
-  const [port = 0] = await findFreePorts(1);
+  const [port = 0] = await reservePorts(1);
   const node = await openNode({
     id: nodeId(id),
     name: `node${id}`,

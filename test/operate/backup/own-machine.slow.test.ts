@@ -10,12 +10,12 @@ import { compareKeys, fetchLiveState } from '../../../src/operate/backup/restore
 import { type BackupOptions, runBackup } from '../../../src/operate/backup/runner.ts';
 import { restoreStateAt } from '../../../src/operate/backup/state-at.ts';
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { planRecovery } from '../../../src/operate/recovery/recovery-plan.ts';
 import { restoreNode } from '../../../src/operate/recovery/restore-node.ts';
 import { getBuiltInType, toDefinedType } from '../../../src/raft/create-machine.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { queue, queueWithClear } from '../../support/queue-machine.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -56,7 +56,7 @@ it('restores a state between two snapshots, which only its machine can start', a
   expect(verified).toMatchObject({ ok: true, needsMachine: false });
   expect(verified.hashes).toBeGreaterThan(0);
 
-  const [dataDir, id, listen] = [temporaryDirectory(), nodeId('7'), `127.0.0.1:${await findFreePorts(1)}`];
+  const [dataDir, id, listen] = [temporaryDirectory(), nodeId('7'), `127.0.0.1:${await reservePorts(1)}`];
   const snapshot = await restoreStateAt(backup, afterB.index, machine);
   const members = [{ id, url: `http://${listen}` }];
   await restoreNode({ snapshot, clusterId: 'new', members, node: { id, name: 'node-7', dataDir } });

@@ -8,7 +8,6 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
-import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { createTopActions, signalAndWait } from '../../../src/operate/local/node-actions.ts';
 import {
   findNodeProcess,
@@ -20,6 +19,7 @@ import { stopNodes } from '../../../src/operate/local/stop-nodes.ts';
 import { readStopCause } from '../../../src/operate/local/stop-record.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { readLock } from '../../../src/raft/storage/lock.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
 
 const processes = createSystemProcessTable();
 const source: ProcessLookup = { readLock, find: (pid) => processes.find(pid) };
@@ -49,7 +49,7 @@ async function lockFor(pid: number, change: object = {}): Promise<void> {
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'raft-node-process-'));
-  cluster = await createCluster(join(directory, 'cluster'), { machine: 'kv', ports: await findFreePorts(1) });
+  cluster = await createCluster(join(directory, 'cluster'), { machine: 'kv', ports: await reservePorts(1) });
   node = requirePresent(cluster.nodes[0], 'node1');
   child = await startChild('');
 });
@@ -92,7 +92,7 @@ describe('the process of a node', () => {
   });
 
   it('is asked at its current address, even if another node has its old one', async () => {
-    const [port = 0] = await findFreePorts(1);
+    const [port = 0] = await reservePorts(1);
     const own = await listen(port, node.id);
     const stranger = await listen(Number(new URL(node.url).port), '4711');
     await lockFor(requirePresent(child.pid, 'pid'), { url: `http://127.0.0.1:${port}` });
