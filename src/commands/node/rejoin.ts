@@ -19,7 +19,12 @@ import { requireSavedMachine } from '../../node/node-settings.ts';
 import { upgradeScheme } from '../../node/own-address.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { confirmPeers, readRecordedPeers } from '../../node/recovery/recorded-peers.ts';
-import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
+import {
+  prepareRejoin,
+  removeStoppedMember,
+  requireCanRejoin,
+  requireNoForeignMember,
+} from '../../node/recovery/rejoin.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -124,6 +129,7 @@ foreground.`;
       );
     }
     const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
+    await requireNoForeignMember(targetCluster, dataDir, startupSettings, flags.server !== undefined);
     const { withProgress } = this;
     const { oldDataDir } = await prepareRejoin({
       dataDir,

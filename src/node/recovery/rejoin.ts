@@ -17,6 +17,7 @@ import {
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
@@ -29,6 +30,7 @@ import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
+import { readNodeIdentity } from '../data-directory.ts';
 import type { JoinOptions } from '../join-cluster.ts';
 import { chooseOwnUrl } from '../own-address.ts';
 import type { StartupSettings } from '../startup-settings.ts';
@@ -75,6 +77,35 @@ export async function prepareRejoin(
     lock,
   });
   return { oldDataDir, join: joinOptions, advertise };
+}
+
+/**
+ * Throws `configuration` if the rejoin would replace another cluster's member that has the same node ID. A different
+ * cluster ID alone is no reason to refuse: a recovery changes it, and a node that was bootstrapped with the wrong
+ * `--peers` never had the right one. A member that is down may be replaced if it has this node's address, or if the
+ * operator has named the servers.
+ */
+export async function requireNoForeignMember(
+  targetCluster: ClusterEndpoints,
+  dataDir: string,
+  startup: StartupSettings,
+  areServersExplicit: boolean,
+): Promise<void> {
+  const ownClusterId = (await readNodeIdentity(dataDir))?.clusterId;
+  const { clusterId, leaderUrl, members } = await fetchLeaderStatus(targetCluster);
+  const member = members.find(({ id }) => id === startup.id);
+  if (member === undefined || ownClusterId === undefined || ownClusterId === clusterId) return;
+  const hasOwnAddress = chooseOwnUrl(startup, member.url) === member.url;
+  if (member.isHeard !== true && (hasOwnAddress || areServersExplicit)) return;
+  throw new RaftError(
+    'configuration',
+    `The leader at ${leaderUrl} belongs to another cluster, which has its own node ${member.id} at ${member.url}. Nothing was changed.`,
+    {
+      suggestions: [
+        `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL   # a member of the right cluster`,
+      ],
+    },
+  );
 }
 
 /**

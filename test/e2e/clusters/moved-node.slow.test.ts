@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { type RunningCommand, startRaft, unusedUrl } from '../commands/runner.ts';
+import { type RunningCommand, startInTest, unusedUrl } from '../commands/runner.ts';
 
 it('a node that moves while another one is off names the command with which the cluster goes on', async () => {
   const cluster = await RealCluster.start(3);
@@ -17,12 +17,12 @@ it('a node that moves while another one is off names the command with which the 
   await cluster.stop(mover);
   const url = await unusedUrl();
 
-  const lost = run(['node', 'run', '--data-dir', mover.dataDir, '--listen', new URL(url).host]);
+  const lost = startInTest(['node', 'run', '--data-dir', mover.dataDir, '--listen', new URL(url).host]);
   const advice = await lost.line(/Other nodes cannot reach this node/);
   lost.child.kill('SIGTERM');
   await lost.ended;
   const [, command] = requirePresent(/: raft (node run .*--moved .*)$/.exec(advice), 'a command with --moved');
-  run(requirePresent(command, 'its arguments').split(' '));
+  startInTest(requirePresent(command, 'its arguments').split(' '));
 
   await cluster.client.command('put k after');
   await eventually('the configuration has the new address', async () => {
@@ -61,17 +61,19 @@ it('a moved node that still has its first --peers rejoins at its new address', a
       return (isVoter && configuration.phase === 'stable') || undefined;
     });
 
-  const moved = run(start);
+  const moved = startInTest(start);
   await moved.line(/listens on/);
-  expect(await run(['config', 'add', `${node.id}=${url}`, '--server', leader.url]).ended).toMatchObject({ code: 0 });
+  expect(await startInTest(['config', 'add', `${node.id}=${url}`, '--server', leader.url]).ended).toMatchObject({
+    code: 0,
+  });
   await stop(moved);
 
-  const rejoining = run(['node', 'rejoin', '--data-dir', node.dataDir, '--server', leader.url]);
+  const rejoining = startInTest(['node', 'rejoin', '--data-dir', node.dataDir, '--server', leader.url]);
   await waitUntilRejoined('before-rejoin-1');
   await stop(rejoining);
 
   cluster.damageLog(node);
-  run(start);
+  startInTest(start);
   await waitUntilRejoined('before-rejoin-2');
 });
 
@@ -99,22 +101,18 @@ it("a rejoin finds a peer that has moved, and ignores another cluster at a forme
   const [former] = [await cluster.join(), await cluster.join(), await cluster.join()];
   const url = await unusedUrl();
   const startAt = (address: string, dataDir: string, ...flags: readonly string[]) =>
-    run(['node', 'run', '--data-dir', dataDir, '--listen', new URL(address).host, ...flags]);
+    startInTest(['node', 'run', '--data-dir', dataDir, '--listen', new URL(address).host, ...flags]);
   await cluster.stop(mover);
   await startAt(url, mover.dataDir).line(/listens on/);
-  expect(await run(['config', 'add', `${mover.id}=${url}`, '--server', node.url]).ended).toMatchObject({ code: 0 });
+  expect(await startInTest(['config', 'add', `${mover.id}=${url}`, '--server', node.url]).ended).toMatchObject({
+    code: 0,
+  });
   const hasNewAddress = async () => (await cluster.client.status(node.url)).members.some((each) => each.url === url);
   await eventually('its log has the new address', async () => (await hasNewAddress()) || undefined);
   await cluster.stop(node);
   await cluster.stop(former);
-  expect(await run(['config', 'remove', former.id, '--server', url]).ended).toMatchObject({ code: 0 });
+  expect(await startInTest(['config', 'remove', former.id, '--server', url]).ended).toMatchObject({ code: 0 });
   await startAt(former.url, temporaryDirectory(), '--id', '9').line(/is the leader/);
 
-  await run(['node', 'rejoin', '--data-dir', node.dataDir]).line(/this node is now a voter/);
+  await startInTest(['node', 'rejoin', '--data-dir', node.dataDir]).line(/this node is now a voter/);
 });
-
-function run(args: readonly string[]): RunningCommand {
-  const command = startRaft(args);
-  onTestFinished(() => void command.child.kill('SIGKILL'));
-  return command;
-}

@@ -1,8 +1,11 @@
-import { expect, it } from 'vitest';
+import { readdirSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { requireCanRejoin } from '../../../src/node/recovery/rejoin.ts';
 import { eventually } from '../../support/eventually.ts';
-import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { startInTest, unusedUrl } from '../commands/runner.ts';
 
 it('a rejoin waits for a voter that runs but is not heard yet, and refuses without that voter', async () => {
   const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
@@ -36,3 +39,55 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
     message: expect.stringContaining('the leader can reach 1 of 3 voters'),
   });
 });
+
+describe("a node with another cluster's data and the ID of a member", () => {
+  it('replaces that member only if it is down and --server names the cluster', async () => {
+    const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+    const [leader, member] = await findLeaderAndFollower(cluster);
+    const dataDir = await bootstrapWithOtherPeers({ ...member, url: await unusedUrl() }, leader);
+    const rejoin = (...flags: readonly string[]) => startInTest(['node', 'rejoin', '--data-dir', dataDir, ...flags]);
+    const refusal = { code: 78, stderr: expect.stringContaining(`its own node ${member.id} at ${member.url}`) };
+
+    expect(await rejoin('--server', leader.url).ended).toMatchObject(refusal);
+    await stopUntilMissed(cluster, leader, member);
+    expect(await rejoin().ended).toMatchObject(refusal);
+    expect(readdirSync(dataDir)).not.toContain('before-rejoin-1');
+    expect((await cluster.client.status(leader.url)).members.map(({ url }) => url)).toContain(member.url);
+
+    await rejoin('--server', leader.url).line(/this node is now a voter/);
+  });
+
+  it("rejoins without --server if it has that member's address", async () => {
+    const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+    const [leader, member] = await findLeaderAndFollower(cluster);
+    await stopUntilMissed(cluster, leader, member);
+    const dataDir = await bootstrapWithOtherPeers(member, leader);
+
+    await startInTest(['node', 'rejoin', '--data-dir', dataDir]).line(/this node is now a voter/);
+  });
+});
+
+async function findLeaderAndFollower(cluster: RealCluster): Promise<[RealNode, RealNode]> {
+  const leader = await cluster.leader();
+  const follower = cluster.nodes.find((node) => node !== leader);
+  return [leader, requirePresent(follower, 'a follower')];
+}
+
+async function stopUntilMissed(cluster: RealCluster, leader: RealNode, node: RealNode): Promise<void> {
+  await cluster.stop(node);
+  await eventually('the leader does not hear the node', async () => {
+    const { members } = await cluster.client.status(leader.url);
+    return members.find(({ id, isHeard }) => id === node.id && isHeard === false);
+  });
+}
+
+/** Returns a data directory of a two-node cluster. The cluster ID derives from `--peers`, so it differs from `peer`'s. */
+async function bootstrapWithOtherPeers(node: RealNode, peer: RealNode): Promise<string> {
+  const dataDir = temporaryDirectory();
+  const peers = `${node.id}=${node.url},${peer.id}=${peer.url}`;
+  const started = startInTest(['node', 'run', '--data-dir', dataDir, '--id', node.id, '--peers', peers]);
+  await started.line(/listens on/);
+  started.child.kill('SIGTERM');
+  await started.ended;
+  return dataDir;
+}

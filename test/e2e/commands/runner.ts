@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { onTestFinished } from 'vitest';
 import { assert } from '../../../src/lib/assert.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 
@@ -77,6 +78,13 @@ export function startRaft(args: readonly string[], options: RunOptions = {}): Ru
     child.once('close', (code, signal) => resolve({ code, signal, stdout, stderr }));
   });
   return { child, ended, line: (pattern) => firstLine(child, ended, pattern) };
+}
+
+/** Like `startRaft`, but also kills the command when the current test finishes. */
+export function startInTest(args: readonly string[]): RunningCommand {
+  const command = startRaft(args);
+  onTestFinished(() => void command.child.kill('SIGKILL'));
+  return command;
 }
 
 /**
