@@ -102,21 +102,21 @@ export interface CommittedRange {
 }
 
 /**
- * What the runtime must do after a step. The order of the fields is the safety contract:
+ * What the runtime must do after a step. The order of the first three fields is the safety contract:
  *
  * 1. Send `sendBeforePersist` at once: a leader replicates in parallel with its own disk write (dissertation 10.2.1).
  *    But if that write changes hard state, for this step or another one batched with it, send them after the write.
  * 2. Make `persist` durable, in the order of its fields.
  * 3. Send `sendAfterPersist` when this persist and all earlier ones are durable, even if this step writes nothing:
  *    votes and acknowledgements promise that their data is on disk.
- * 4. Apply the `committed` entries. All of them are durable on this node.
- * 5. Settle proposals and reads with `outcomes`.
  */
 export interface Effects {
   readonly sendBeforePersist: readonly OutgoingMessage[];
   readonly persist: Persist | null;
   readonly sendAfterPersist: readonly OutgoingMessage[];
+  /** The entries to apply. All of them are durable on this node. */
   readonly committed: CommittedRange | null;
+  /** The results of proposals and reads. */
   readonly outcomes: readonly Outcome[];
   /** Entries to read from the log store and return as `logRead` inputs. */
   readonly logReads: readonly LogRead[];
