@@ -4,7 +4,7 @@ import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 /** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
   const message = findKvErrorMessage(response);
-  if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
+  if (message !== undefined) throw createKvRefusalError(message);
   const json = tryParseJsonBytes(response);
   if (getField(json, 'ok') !== true) throw createNotKvStoreError();
   return json;
@@ -15,6 +15,10 @@ export function findKvErrorMessage(response: Uint8Array): string | undefined {
   const json = tryParseJsonBytes(response);
   const message = getField(getField(json, 'error'), 'message');
   return getField(json, 'ok') === false && typeof message === 'string' ? message : undefined;
+}
+
+export function createKvRefusalError(message: string): RaftError {
+  return new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }
 
 export function createNotKvStoreError(): RaftError {

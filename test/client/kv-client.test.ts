@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
   createClient,
   createServer,
@@ -13,6 +13,7 @@ import {
 } from '../../src/index.ts';
 import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
 import { queue } from '../support/queue-machine.ts';
+import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 let node: RaftNode;
@@ -103,5 +104,21 @@ describe('the end of a block with `using`', () => {
       await running.start();
     }
     expect(server.isRunning).toBe(false);
+  });
+});
+
+it('an invalid request is reported as such, even before the cluster has enabled leases', async () => {
+  // A new cluster enables them only once all members have run, and the third never does.
+  const urls = (await reservePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  const peers = urls.map((url, i) => `${i + 1}=${url}`);
+  for (const id of ['1', '2']) {
+    const member = await startNode({ id, peers, dataDir: temporaryDirectory() });
+    onTestFinished(() => member.stop());
+  }
+  using early = createClient({ servers: urls.slice(0, 2), timeoutMs: 60_000 });
+
+  await expect(early.lock('a', { ttlMs: 5 })).rejects.toMatchObject({
+    code: 'machine-error',
+    message: expect.stringContaining('ttlMs'),
   });
 });

@@ -7,10 +7,11 @@ import { readInteger, readNumber } from '../../lib/number-option.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
+import { parseKvCommand } from '../../raft/kv/kv-command.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
-import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
+import { createKvRefusalError, findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
 import {
   isTransientClusterError,
   type KvCallOptions,
@@ -172,7 +173,10 @@ export abstract class Coordinator implements Coordination {
         throw new RaftError('lease-lost', `Nothing was written: ${findKvErrorMessage(response)}.`);
       return parseKvResponse(response) as KvResponse<Op>;
     } catch (error) {
-      throw isUnknownOperationMessage(toRaftError(error).message) ? await this.createUpgradeNeededError() : error;
+      if (!isUnknownOperationMessage(toRaftError(error).message)) throw error;
+      // Until a new feature level is enabled, a current leader also answers invalid requests as an older release would.
+      const parsed = QUERY_OPERATIONS.has(op) ? undefined : parseKvCommand(request);
+      throw parsed?.ok === false ? createKvRefusalError(parsed.problem.message) : await this.createUpgradeNeededError();
     }
   }
 }
