@@ -20,8 +20,16 @@ export function chooseOwnUrl(
   if (advertise === undefined || !recordedUrl) return advertise;
   if (tls === undefined && recordedUrl.startsWith('https:')) return advertise;
   if (stripScheme(advertise) === stripScheme(recordedUrl)) return recordedUrl;
-  const isListenAddress = (url: string) => isDeepStrictEqual(toHostPort(url), listen);
-  return isListenAddress(recordedUrl) && !isListenAddress(advertise) ? recordedUrl : advertise;
+  return isListenUrl(listen, recordedUrl) && !isListenUrl(listen, advertise) ? recordedUrl : advertise;
+}
+
+/** Whether the node advertises or listens on `url`, with either scheme. Host names are not resolved. */
+export function isOwnUrl({ advertise, listen }: AddressSettings, url: string): boolean {
+  return (advertise !== undefined && stripScheme(advertise) === stripScheme(url)) || isListenUrl(listen, url);
+}
+
+function isListenUrl(listen: AddressSettings['listen'], url: string): boolean {
+  return isDeepStrictEqual(toHostPort(url), listen);
 }
 
 /** Switches an address to `https` if the node requires TLS. */

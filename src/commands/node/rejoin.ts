@@ -13,13 +13,13 @@ import { clearVariables } from '../../cli/node/variables.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { Credentials } from '../../net/tls/credentials.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
 import { upgradeScheme } from '../../node/own-address.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
-import { confirmPeers, readRecordedPeers } from '../../node/recovery/recorded-peers.ts';
+import { choosePeers, readRecordedPeers } from '../../node/recovery/recorded-peers.ts';
 import {
+  fetchLeaderStatus,
   prepareRejoin,
   removeStoppedMember,
   requireCanRejoin,
@@ -118,8 +118,12 @@ foreground.`;
     if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
-    const peerUrls = flags.server === undefined ? await findPeerUrls(dataDir, startupSettings, clientCredentials) : [];
-    const servers = peerUrls.length > 0 ? peerUrls : await findOtherMembers(dataDir, flags);
+    const recorded = await readRecordedPeers(dataDir, startupSettings);
+    const initialUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings) : [];
+    const areServersExplicit = initialUrls.length === 0;
+    const servers = areServersExplicit
+      ? await findOtherMembers(dataDir, flags)
+      : await choosePeers(recorded, initialUrls, clientCredentials);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
       throw new RaftError(
@@ -129,7 +133,12 @@ foreground.`;
       );
     }
     const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
-    await requireNoForeignMember(targetCluster, dataDir, startupSettings, flags.server !== undefined);
+    const { clusterId } = await fetchLeaderStatus(targetCluster);
+    if (clusterId !== recorded.clusterId) {
+      await requireNoForeignMember(targetCluster, { dataDir, startup: startupSettings, areServersExplicit });
+      if (recorded.clusterId !== undefined)
+        this.note(`Joining cluster ${clusterId}, although the data here is from cluster ${recorded.clusterId}.`);
+    }
     const { withProgress } = this;
     const { oldDataDir } = await prepareRejoin({
       dataDir,
@@ -179,16 +188,7 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
   }
 }
 
-/** Returns the initial peers, and later ones that answer. Returns none for a node that has no initial peers. */
-async function findPeerUrls(
-  dataDir: string,
-  settings: StartupSettings,
-  credentials: Credentials | undefined,
-): Promise<readonly string[]> {
+async function readInitialPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
-  const initialUrls = peers.filter(({ id }) => id !== settings.id).map(({ url }) => upgradeScheme(url, settings.tls));
-  if (initialUrls.length === 0) return [];
-  return [
-    ...new Set([...initialUrls, ...(await confirmPeers(await readRecordedPeers(dataDir, settings), credentials))]),
-  ];
+  return peers.filter((peer) => peer.id !== id).map(({ url }) => upgradeScheme(url, tls));
 }

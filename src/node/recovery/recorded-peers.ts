@@ -11,6 +11,7 @@ import { upgradeScheme } from '../own-address.ts';
 import type { StartupSettings } from '../startup-settings.ts';
 
 export interface RecordedPeers {
+  /** From `node.json` or, if that is damaged, from the newest snapshot. */
   readonly clusterId: string | undefined;
   /** Can include former members. */
   readonly urls: readonly string[];
@@ -29,11 +30,19 @@ export async function readRecordedPeers(dataDir: string, { id, tls }: StartupSet
   return { clusterId: (await readNodeIdentity(dataDir))?.clusterId ?? snapshot?.clusterId, urls: [...new Set(urls)] };
 }
 
-/** Returns the addresses that answer with the recorded cluster ID. Another cluster may have reused any of the rest. */
-export async function confirmPeers(
-  { clusterId, urls }: RecordedPeers,
+/**
+ * Returns the addresses that answer with the recorded cluster ID, because another cluster may have reused any of the
+ * rest. If none does, returns `fallbackUrls`: the peers may be down, or may have a new ID after a recovery.
+ */
+export async function choosePeers(
+  recorded: RecordedPeers,
+  fallbackUrls: readonly string[],
   credentials: Credentials | undefined,
 ): Promise<readonly string[]> {
+  const { clusterId } = recorded;
+  if (clusterId === undefined) return fallbackUrls;
+  const urls = [...new Set([...fallbackUrls, ...recorded.urls])];
   const identities = await Promise.all(urls.map((url) => fetchNodeIdentity(url, credentials).catch(() => undefined)));
-  return urls.filter((_, position) => clusterId !== undefined && identities[position]?.clusterId === clusterId);
+  const confirmedUrls = urls.filter((_, position) => identities[position]?.clusterId === clusterId);
+  return confirmedUrls.length > 0 ? confirmedUrls : fallbackUrls;
 }

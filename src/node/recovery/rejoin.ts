@@ -30,9 +30,8 @@ import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
-import { readNodeIdentity } from '../data-directory.ts';
 import type { JoinOptions } from '../join-cluster.ts';
-import { chooseOwnUrl } from '../own-address.ts';
+import { chooseOwnUrl, isOwnUrl } from '../own-address.ts';
 import type { StartupSettings } from '../startup-settings.ts';
 import { moveDataAside } from './move-data-aside.ts';
 
@@ -80,32 +79,35 @@ export async function prepareRejoin(
 }
 
 /**
- * Throws `configuration` if the rejoin would replace another cluster's member that has the same node ID. A different
- * cluster ID alone is no reason to refuse: a recovery changes it, and a node that was bootstrapped with the wrong
- * `--peers` never had the right one. A member that is down may be replaced if it has this node's address, or if the
- * operator has named the servers.
+ * For data that is not known to belong to the target cluster: throws if that cluster's member with the same ID may be
+ * an unrelated node. Such data is no reason in itself to refuse, because a recovery or restore changes the cluster ID.
+ * Errors: `already-running` if the member is up. `configuration` if it has another address, unless the operator chose
+ * the servers.
  */
 export async function requireNoForeignMember(
   targetCluster: ClusterEndpoints,
-  dataDir: string,
-  startup: StartupSettings,
-  areServersExplicit: boolean,
+  { dataDir, startup, areServersExplicit }: ForeignMemberCheck,
 ): Promise<void> {
-  const ownClusterId = (await readNodeIdentity(dataDir))?.clusterId;
-  const { clusterId, leaderUrl, members } = await fetchLeaderStatus(targetCluster);
-  const member = members.find(({ id }) => id === startup.id);
-  if (member === undefined || ownClusterId === undefined || ownClusterId === clusterId) return;
-  const hasOwnAddress = chooseOwnUrl(startup, member.url) === member.url;
-  if (member.isHeard !== true && (hasOwnAddress || areServersExplicit)) return;
-  throw new RaftError(
-    'configuration',
-    `The leader at ${leaderUrl} belongs to another cluster, which has its own node ${member.id} at ${member.url}. Nothing was changed.`,
-    {
-      suggestions: [
-        `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL   # a member of the right cluster`,
-      ],
-    },
-  );
+  const member = await waitUntilMemberDown(targetCluster, startup.id);
+  if (member === undefined) return;
+  const problem = `The cluster at ${targetCluster.servers.join(', ')} has its own node ${member.id} at ${member.url}`;
+  const doubt = 'The data here may be from another cluster, or from before a recovery or restore. Nothing was changed.';
+  if (member.isHeard === true)
+    throw new RaftError('already-running', `${problem}, which is running. ${doubt}`, {
+      suggestions: ['Check that this is the right cluster. To replace that node, stop it first.'],
+    });
+  if (areServersExplicit || (member.url !== null && isOwnUrl(startup, member.url))) return;
+  throw new RaftError('configuration', `${problem}. ${doubt}`, {
+    suggestions: [
+      `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL   # replaces node ${member.id} in the cluster at URL`,
+    ],
+  });
+}
+
+interface ForeignMemberCheck extends Pick<RejoinOptions, 'dataDir'> {
+  readonly startup: StartupSettings;
+  /** False if the servers come from the node's own records, which can be out of date. */
+  readonly areServersExplicit: boolean;
 }
 
 /**
@@ -120,6 +122,12 @@ export async function removeStoppedMember(
 ): Promise<JoinSuffrage | undefined> {
   const member = await waitUntilMemberDown(targetCluster, id);
   if (member === undefined) return undefined;
+  if (member.isHeard === true)
+    throw new RaftError(
+      'already-running',
+      `Another process is running as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
+      { suggestions: ['Delete the copy. To keep this copy instead, stop the other process first.'] },
+    );
   const change = {
     targetCluster,
     dependsOnCurrentMembers: true,
@@ -133,8 +141,8 @@ export async function removeStoppedMember(
 
 /**
  * Waits until the leader no longer hears from a member that has just stopped, which takes up to two election
- * timeouts. Returns the member's status, or undefined if `id` is not a member. Throws `already-running` if the member
- * runs elsewhere.
+ * timeouts. Returns the member's status, or undefined if `id` is not a member. Its `isHeard` is still true if the
+ * member is running elsewhere.
  */
 async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
   const startedAtMs = performance.now();
@@ -150,12 +158,7 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
       const peers = result.type === 'report' ? result.report.stats.peers : [];
       const sinceContactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
       // The member is running elsewhere if it is the leader, or if it has contacted the leader since this wait started.
-      if (leaderStatus.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
-        throw new RaftError(
-          'already-running',
-          `Another process is running as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
-          { suggestions: ['Delete the copy. To keep this copy instead, stop the other process first.'] },
-        );
+      if (leaderStatus.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs) return member;
       await delay(LEADER_POLL_MS);
     }
   } finally {

@@ -10,8 +10,8 @@ import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
-import { confirmPeers, readRecordedPeers } from './recorded-peers.ts';
-import { fetchLeaderStatus, prepareRejoin } from './rejoin.ts';
+import { choosePeers, readRecordedPeers } from './recorded-peers.ts';
+import { fetchLeaderStatus, prepareRejoin, requireNoForeignMember } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
@@ -57,16 +57,19 @@ async function retryRejoin(
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
-      const servers = [...new Set([...peerUrls, ...(await confirmPeers(recorded, credentials))])];
+      const servers = await choosePeers(recorded, peerUrls, credentials);
       if (servers.length === 0) throw new RaftError('unreachable', 'None of the other members answered.');
       const targetCluster = { servers, localCluster: undefined, credentials };
-      await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
+      await requireMembership(targetCluster, { id, clusterId: recorded.clusterId, join: options.join });
+      const startup = toStartupSettings(options);
+      if (recorded.clusterId === undefined)
+        await requireNoForeignMember(targetCluster, { dataDir, startup, areServersExplicit: false });
       const { oldDataDir, ...rejoin } = await prepareRejoin({
         dataDir,
         id,
         targetCluster,
         certificate: credentials,
-        startup: toStartupSettings(options),
+        startup,
         lock,
         withProgress: (_client, _view, change) => change(),
       });

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
@@ -114,5 +114,15 @@ it("a rejoin finds a peer that has moved, and ignores another cluster at a forme
   expect(await startInTest(['config', 'remove', former.id, '--server', url]).ended).toMatchObject({ code: 0 });
   await startAt(former.url, temporaryDirectory(), '--id', '9').line(/is the leader/);
 
-  await startInTest(['node', 'rejoin', '--data-dir', node.dataDir]).line(/this node is now a voter/);
+  const copy = temporaryDirectory();
+  cpSync(node.dataDir, copy, { recursive: true });
+
+  const rejoining = startInTest(['node', 'rejoin', '--data-dir', node.dataDir]);
+  await rejoining.line(/this node is now a voter/);
+  rejoining.child.kill('SIGTERM');
+  await rejoining.ended;
+
+  // An automatic rejoin finds the same addresses in the copy's log.
+  writeFileSync(join(copy, 'state'), 'damaged');
+  await startInTest(['node', 'run', '--data-dir', copy]).line(/this node is now a voter/);
 });

@@ -1,11 +1,12 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { requireCanRejoin } from '../../../src/node/recovery/rejoin.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { startInTest, unusedUrl } from '../commands/runner.ts';
+import { patient, raft, startInTest, unusedUrl } from '../commands/runner.ts';
 
 it('a rejoin waits for a voter that runs but is not heard yet, and refuses without that voter', async () => {
   const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
@@ -44,41 +45,59 @@ describe("a node with another cluster's data and the ID of a member", () => {
   it('replaces that member only if it is down and --server names the cluster', async () => {
     const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
     const [leader, member] = await findLeaderAndFollower(cluster);
-    const dataDir = await bootstrapWithOtherPeers({ ...member, url: await unusedUrl() }, leader);
+    const url = await unusedUrl();
+    const dataDir = await bootstrapWithOtherPeers({ ...member, url }, leader);
     const rejoin = (...flags: readonly string[]) => startInTest(['node', 'rejoin', '--data-dir', dataDir, ...flags]);
-    const refusal = { code: 78, stderr: expect.stringContaining(`its own node ${member.id} at ${member.url}`) };
+    const stderr = expect.stringContaining(`its own node ${member.id} at ${member.url}`);
 
-    expect(await rejoin('--server', leader.url).ended).toMatchObject(refusal);
-    await stopUntilMissed(cluster, leader, member);
-    expect(await rejoin().ended).toMatchObject(refusal);
+    expect(await rejoin('--server', leader.url).ended).toMatchObject({ code: 73, stderr });
+    await cluster.stop(member);
+    expect(await rejoin().ended).toMatchObject({ code: 78, stderr });
+
+    // Without its identity, the node cannot compare cluster IDs.
+    writeFileSync(join(dataDir, 'node.json'), 'damaged');
+    const peers = `${member.id}=${url},${leader.id}=${leader.url}`;
+    const healing = startInTest(['node', 'run', '--data-dir', dataDir, '--peers', peers]);
+    await healing.line(/waiting for the other nodes: .* has its own node/);
+    healing.child.kill('SIGTERM');
+    await healing.ended;
     expect(readdirSync(dataDir)).not.toContain('before-rejoin-1');
-    expect((await cluster.client.status(leader.url)).members.map(({ url }) => url)).toContain(member.url);
+    expect((await cluster.client.status(leader.url)).members.map((each) => each.url)).toContain(member.url);
 
     await rejoin('--server', leader.url).line(/this node is now a voter/);
   });
 
-  it("rejoins without --server if it has that member's address", async () => {
+  it("rejoins without --server if it has that member's address, even just after that member stopped", async () => {
     const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
     const [leader, member] = await findLeaderAndFollower(cluster);
-    await stopUntilMissed(cluster, leader, member);
+    await cluster.stop(member);
     const dataDir = await bootstrapWithOtherPeers(member, leader);
 
     await startInTest(['node', 'rejoin', '--data-dir', dataDir]).line(/this node is now a voter/);
   });
 });
 
+it('a node rejoins without --server after a recovery has changed the cluster ID', async () => {
+  const cluster = await RealCluster.start(2);
+  const [survivor, other] = await findLeaderAndFollower(cluster);
+  await cluster.client.command('put k before');
+  for (const node of cluster.nodes) await cluster.stop(node);
+  expect(await raft(['recover', 'apply', survivor.dataDir, '--force'])).toMatchObject({ code: 0 });
+  cluster.restart(survivor);
+  await eventually(
+    'the survivor leads',
+    async () => (await raft(['status', '--server', survivor.url])).code === 0 || undefined,
+  );
+
+  const rejoining = startInTest(['node', 'rejoin', '--data-dir', other.dataDir]);
+  await Promise.all([/Joining cluster .* although/, /this node is now a voter/].map(rejoining.line));
+  expect(await raft(patient(['kv', 'get', 'k', '--server', other.url]))).toMatchObject({ stdout: 'before' });
+});
+
 async function findLeaderAndFollower(cluster: RealCluster): Promise<[RealNode, RealNode]> {
   const leader = await cluster.leader();
   const follower = cluster.nodes.find((node) => node !== leader);
   return [leader, requirePresent(follower, 'a follower')];
-}
-
-async function stopUntilMissed(cluster: RealCluster, leader: RealNode, node: RealNode): Promise<void> {
-  await cluster.stop(node);
-  await eventually('the leader does not hear the node', async () => {
-    const { members } = await cluster.client.status(leader.url);
-    return members.find(({ id, isHeard }) => id === node.id && isHeard === false);
-  });
 }
 
 /** Returns a data directory of a two-node cluster. The cluster ID derives from `--peers`, so it differs from `peer`'s. */
