@@ -120,10 +120,10 @@ foreground.`;
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const recorded = await readRecordedPeers(dataDir, startupSettings);
     const initialUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings) : [];
-    const areServersExplicit = initialUrls.length === 0;
-    const servers = areServersExplicit
-      ? await findOtherMembers(dataDir, flags)
-      : await choosePeers(recorded, initialUrls, clientCredentials);
+    const areServersRemembered = initialUrls.length > 0;
+    const servers = areServersRemembered
+      ? await choosePeers(recorded, initialUrls, clientCredentials)
+      : await findOtherMembers(dataDir, flags);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
       throw new RaftError(
@@ -133,11 +133,11 @@ foreground.`;
       );
     }
     const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
-    const { clusterId } = await fetchLeaderStatus(targetCluster);
+    const { clusterId, leaderUrl } = await fetchLeaderStatus(targetCluster);
     if (clusterId !== recorded.clusterId) {
-      await requireNoForeignMember(targetCluster, { dataDir, startup: startupSettings, areServersExplicit });
-      if (recorded.clusterId !== undefined)
-        this.note(`Joining cluster ${clusterId}, although the data here is from cluster ${recorded.clusterId}.`);
+      await requireNoForeignMember(targetCluster, { dataDir, startup: startupSettings, areServersRemembered });
+      const origin = recorded.clusterId === undefined ? 'an unknown cluster' : `cluster ${recorded.clusterId}`;
+      this.note(`Joining cluster ${clusterId} at ${leaderUrl}. The data here is from ${origin}.`);
     }
     const { withProgress } = this;
     const { oldDataDir } = await prepareRejoin({
@@ -188,6 +188,7 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
   }
 }
 
+/** Returns none if the node bootstrapped alone, joined later, or has a damaged `node.json`. */
 async function readInitialPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
   return peers.filter((peer) => peer.id !== id).map(({ url }) => upgradeScheme(url, tls));

@@ -31,8 +31,9 @@ export async function readRecordedPeers(dataDir: string, { id, tls }: StartupSet
 }
 
 /**
- * Returns the addresses that answer with the recorded cluster ID, because another cluster may have reused any of the
- * rest. If none does, returns `fallbackUrls`: the peers may be down, or may have a new ID after a recovery.
+ * Returns those of the recorded addresses and `fallbackUrls` that answer with the recorded cluster ID, because another
+ * cluster may have reused any of the rest. Returns `fallbackUrls` unchecked if the ID is unknown, or if none does: the
+ * peers may be down, or may have a new ID after a recovery.
  */
 export async function choosePeers(
   recorded: RecordedPeers,

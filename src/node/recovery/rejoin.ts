@@ -81,22 +81,22 @@ export async function prepareRejoin(
 /**
  * For data that is not known to belong to the target cluster: throws if that cluster's member with the same ID may be
  * an unrelated node. Such data is no reason in itself to refuse, because a recovery or restore changes the cluster ID.
- * Errors: `already-running` if the member is up. `configuration` if it has another address, unless the operator chose
- * the servers.
+ * Errors: `already-running` if the member is up. `configuration` if it has another address, and the servers were
+ * only remembered.
  */
 export async function requireNoForeignMember(
   targetCluster: ClusterEndpoints,
-  { dataDir, startup, areServersExplicit }: ForeignMemberCheck,
+  { dataDir, startup, areServersRemembered }: ForeignMemberOptions,
 ): Promise<void> {
   const member = await waitUntilMemberDown(targetCluster, startup.id);
   if (member === undefined) return;
-  const problem = `The cluster at ${targetCluster.servers.join(', ')} has its own node ${member.id} at ${member.url}`;
+  const problem = `The cluster at ${targetCluster.servers.join(', ')} has a node ${member.id} at ${member.url}`;
   const doubt = 'The data here may be from another cluster, or from before a recovery or restore. Nothing was changed.';
   if (member.isHeard === true)
     throw new RaftError('already-running', `${problem}, which is running. ${doubt}`, {
       suggestions: ['Check that this is the right cluster. To replace that node, stop it first.'],
     });
-  if (areServersExplicit || (member.url !== null && isOwnUrl(startup, member.url))) return;
+  if (!areServersRemembered || (member.url !== null && isOwnUrl(startup, member.url))) return;
   throw new RaftError('configuration', `${problem}. ${doubt}`, {
     suggestions: [
       `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL   # replaces node ${member.id} in the cluster at URL`,
@@ -104,10 +104,10 @@ export async function requireNoForeignMember(
   });
 }
 
-interface ForeignMemberCheck extends Pick<RejoinOptions, 'dataDir'> {
+interface ForeignMemberOptions extends Pick<RejoinOptions, 'dataDir'> {
   readonly startup: StartupSettings;
-  /** False if the servers come from the node's own records, which can be out of date. */
-  readonly areServersExplicit: boolean;
+  /** Whether the servers come from the node's list of peers, where another cluster may have reused an address. */
+  readonly areServersRemembered: boolean;
 }
 
 /**

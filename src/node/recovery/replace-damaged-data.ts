@@ -1,6 +1,7 @@
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
@@ -63,7 +64,7 @@ async function retryRejoin(
       await requireMembership(targetCluster, { id, clusterId: recorded.clusterId, join: options.join });
       const startup = toStartupSettings(options);
       if (recorded.clusterId === undefined)
-        await requireNoForeignMember(targetCluster, { dataDir, startup, areServersExplicit: false });
+        await requireNoForeignMember(targetCluster, { dataDir, startup, areServersRemembered: !options.join });
       const { oldDataDir, ...rejoin } = await prepareRejoin({
         dataDir,
         id,
@@ -77,14 +78,16 @@ async function retryRejoin(
       const healed = { atMs: Date.now(), oldDataDir };
       return { ...options, ...rejoin, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize' };
     } catch (error) {
-      const { code, message } = toRaftError(error);
+      const { code, message, suggestions } = toRaftError(error);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
       if (performance.now() > deadlineAtMs || code === 'unsupported')
         throw new RaftError(
           damageError.code,
           `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
           {
-            suggestions: ['Start the other nodes first, and then this one.', ...damageError.suggestions],
+            suggestions: hasRepairSuggestion(suggestions)
+              ? suggestions
+              : ['Start the other nodes first, and then this one.', ...damageError.suggestions],
             cause: damageError,
           },
         );

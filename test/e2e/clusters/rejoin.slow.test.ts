@@ -48,7 +48,7 @@ describe("a node with another cluster's data and the ID of a member", () => {
     const url = await unusedUrl();
     const dataDir = await bootstrapWithOtherPeers({ ...member, url }, leader);
     const rejoin = (...flags: readonly string[]) => startInTest(['node', 'rejoin', '--data-dir', dataDir, ...flags]);
-    const stderr = expect.stringContaining(`its own node ${member.id} at ${member.url}`);
+    const stderr = expect.stringContaining(`has a node ${member.id} at ${member.url}`);
 
     expect(await rejoin('--server', leader.url).ended).toMatchObject({ code: 73, stderr });
     await cluster.stop(member);
@@ -58,7 +58,7 @@ describe("a node with another cluster's data and the ID of a member", () => {
     writeFileSync(join(dataDir, 'node.json'), 'damaged');
     const peers = `${member.id}=${url},${leader.id}=${leader.url}`;
     const healing = startInTest(['node', 'run', '--data-dir', dataDir, '--peers', peers]);
-    await healing.line(/waiting for the other nodes: .* has its own node/);
+    await healing.line(/waiting for the other nodes: .* has a node/);
     healing.child.kill('SIGTERM');
     await healing.ended;
     expect(readdirSync(dataDir)).not.toContain('before-rejoin-1');
@@ -77,6 +77,17 @@ describe("a node with another cluster's data and the ID of a member", () => {
   });
 });
 
+it('a node with a damaged identity heals at a new address if --join names its cluster', async () => {
+  const cluster = await RealCluster.start(3);
+  const [leader, node] = await findLeaderAndFollower(cluster);
+  await cluster.stop(node);
+  writeFileSync(join(node.dataDir, 'node.json'), 'damaged');
+  const flags = ['--data-dir', node.dataDir, '--listen', new URL(await unusedUrl()).host, '--join', leader.url];
+
+  await startInTest(['node', 'run', ...flags]).line(/this node is now a voter/);
+  expect(readdirSync(node.dataDir)).toContain('before-rejoin-1');
+});
+
 it('a node rejoins without --server after a recovery has changed the cluster ID', async () => {
   const cluster = await RealCluster.start(2);
   const [survivor, other] = await findLeaderAndFollower(cluster);
@@ -90,7 +101,7 @@ it('a node rejoins without --server after a recovery has changed the cluster ID'
   );
 
   const rejoining = startInTest(['node', 'rejoin', '--data-dir', other.dataDir]);
-  await Promise.all([/Joining cluster .* although/, /this node is now a voter/].map(rejoining.line));
+  await Promise.all([/Joining cluster .* is from cluster/, /this node is now a voter/].map(rejoining.line));
   expect(await raft(patient(['kv', 'get', 'k', '--server', other.url]))).toMatchObject({ stdout: 'before' });
 });
 
