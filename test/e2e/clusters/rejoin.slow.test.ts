@@ -88,6 +88,22 @@ it('a node with a damaged identity heals at a new address if --join names its cl
   expect(readdirSync(node.dataDir)).toContain('before-rejoin-1');
 });
 
+it('a node with a damaged identity does not heal if its snapshot is from another cluster', async () => {
+  const cluster = await RealCluster.start(3);
+  const [leader, node] = await findLeaderAndFollower(cluster);
+  const [snapshot, restored] = [join(temporaryDirectory(), 'saved'), temporaryDirectory()];
+  expect(await raft(patient(['snapshot', 'save', snapshot, '--server', leader.url]))).toMatchObject({ code: 0 });
+  expect(await raft(['snapshot', 'restore', snapshot, '--peers', cluster.peers, '-o', restored])).toMatchObject({
+    code: 0,
+  });
+  await cluster.stop(node);
+  const dataDir = join(restored, `node-${node.id}`);
+  writeFileSync(join(dataDir, 'node.json'), 'damaged');
+
+  const healing = startInTest(['node', 'run', '--data-dir', dataDir, '--id', node.id, '--peers', cluster.peers]);
+  expect(await healing.line(/belong to another cluster|moved the damaged data/)).toContain('another cluster');
+});
+
 it('a node rejoins without --server after a recovery has changed the cluster ID', async () => {
   const cluster = await RealCluster.start(2);
   const [survivor, other] = await findLeaderAndFollower(cluster);
