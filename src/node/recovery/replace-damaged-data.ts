@@ -1,7 +1,8 @@
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
@@ -17,6 +18,9 @@ import { fetchLeaderStatus, prepareRejoin, requireNoForeignMember } from './rejo
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
 const RETRY_DELAY_MS = 1_000;
+
+/** A rejoin fails with these codes if too few peers are running. With any other, starting more would not help. */
+const PEERS_DOWN_CODES: readonly RaftErrorCode[] = ['unreachable', 'no-leader', 'outcome-unknown', 'stopping'];
 
 /** `raft status` reads this text from the lock file (`waits`), and shows it until the node can copy its data. */
 const WAITING_REASON = 'its log is damaged, so it is waiting to copy it from a leader';
@@ -61,7 +65,7 @@ async function retryRejoin(
       const servers = await choosePeers(recorded, peerUrls, credentials);
       if (servers.length === 0) throw new RaftError('unreachable', 'None of the other members answered.');
       const targetCluster = { servers, localCluster: undefined, credentials };
-      await requireMembership(targetCluster, { id, clusterId: recorded.clusterId, join: options.join });
+      await requireMembership(targetCluster, options, recorded.clusterId);
       const startup = toStartupSettings(options);
       if (recorded.clusterId === undefined)
         await requireNoForeignMember(targetCluster, { dataDir, startup, areServersRemembered: !options.join });
@@ -78,20 +82,11 @@ async function retryRejoin(
       const healed = { atMs: Date.now(), oldDataDir };
       return { ...options, ...rejoin, healed, peers: undefined, clusterId: undefined, blankDirectory: 'initialize' };
     } catch (error) {
-      const { code, message, suggestions } = toRaftError(error);
+      const rejoinError = toRaftError(error);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
-      if (performance.now() > deadlineAtMs || code === 'unsupported')
-        throw new RaftError(
-          damageError.code,
-          `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
-          {
-            suggestions: hasRepairSuggestion(suggestions)
-              ? suggestions
-              : ['Start the other nodes first, and then this one.', ...damageError.suggestions],
-            cause: damageError,
-          },
-        );
-      if (!hasLoggedWait) logger.info(`waiting for the other nodes: ${message}`);
+      if (performance.now() > deadlineAtMs || rejoinError.code === 'unsupported')
+        throw createReplacementError(damageError, rejoinError);
+      if (!hasLoggedWait) logger.info(`waiting for the other nodes: ${rejoinError.message}`);
       hasLoggedWait = true;
     }
     await sleep(RETRY_DELAY_MS, signal);
@@ -99,15 +94,36 @@ async function retryRejoin(
   return null;
 }
 
+/** Creates the error with which a damaged node exits when `rejoinError` has kept it from copying its peers' data. */
+export function createReplacementError(damageError: RaftError, rejoinError: RaftError): RaftError {
+  const { code, message, suggestions } = rejoinError;
+  const firstSteps = PEERS_DOWN_CODES.includes(code)
+    ? ['Start the other nodes first, and then this one.']
+    : suggestions;
+  return new RaftError(
+    damageError.code,
+    `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
+    {
+      suggestions: hasRepairSuggestion(suggestions) ? suggestions : [...firstSteps, ...damageError.suggestions],
+      cause: damageError,
+    },
+  );
+}
+
 /** Throws if the cluster has a different id, or if this node is neither a member nor about to join. */
 async function requireMembership(
   targetCluster: ClusterEndpoints,
-  self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
+  self: Pick<NodeOptions, 'id' | 'dataDir' | 'join'>,
+  ownClusterId: string | undefined,
 ): Promise<void> {
   const { clusterId, members } = await fetchLeaderStatus(targetCluster);
   const member = members.find(({ id }) => id === self.id);
-  if (self.clusterId !== undefined && self.clusterId !== clusterId)
-    throw new RaftError('configuration', 'The other nodes belong to another cluster.');
+  if (ownClusterId !== undefined && ownClusterId !== clusterId)
+    throw new RaftError('configuration', 'The other nodes belong to another cluster.', {
+      suggestions: [
+        `raft node rejoin --data-dir ${quoteShellArg(self.dataDir)} --server URL   # copies the data of the cluster at URL`,
+      ],
+    });
   if (member === undefined && self.join === undefined)
     throw new RaftError('removed', 'This node was removed from the cluster.');
 }
