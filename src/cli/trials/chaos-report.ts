@@ -11,7 +11,7 @@ import { findNodeProcess, type NodeState, readProgramArgs } from '../../operate/
 import { readLastError } from '../../operate/local/output.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
 import { readStopCause } from '../../operate/local/stop-record.ts';
-import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
+import { type ChaosReport, FINAL_CHECK_CLIENT, RUN_START } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
 import { renderCommandCounts } from './simulation-report.ts';
@@ -49,17 +49,22 @@ export function renderChaosSummary(report: ChaosReport): string {
           ...(violation === null ? MACHINE_CHECK_LINES : []),
           'Queries were not tested. The changes made by this test remain in the cluster.',
         ]),
-    `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this event: ${longestGap.after}.`,
+    describeLongestGap(longestGap),
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
     ...(keptKeys === null ? [] : [`The test keys were kept: raft kv list ${keptKeys}`]),
     '',
     // A liveness failure explains the gap better than a guess about the host.
-    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness' ? [] : [describeLongGap(longestGap.ms)]),
+    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness' ? [] : [warnOfLongGap(longestGap.ms)]),
     describeVerdict(report),
   ].join('\n');
 }
 
-function describeLongGap(gapMs: number): string {
+function describeLongestGap({ ms, after }: ChaosReport['longestGap']): string {
+  const start = after === RUN_START ? 'starting before the first fault' : `after this event: ${after}`;
+  return `Longest time without an acknowledged write: ${(ms / 1_000).toFixed(1)} s, ${start}.`;
+}
+
+function warnOfLongGap(gapMs: number): string {
   return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
 }
 

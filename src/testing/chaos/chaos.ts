@@ -34,6 +34,9 @@ export interface ChaosOptions {
   readonly log: (description: string) => void;
 }
 
+/** The value of `longestGap.after` if no fault preceded the gap. */
+export const RUN_START = 'the start';
+
 /** The final document that `raft chaos --json` prints. */
 export interface ChaosReport {
   /** The number of faults injected. */
@@ -90,7 +93,7 @@ export class ChaosRun {
   readonly #startedAtMs = performance.now();
   readonly #lockWorkload: LockWorkload;
   #faultCount = 0;
-  #lastFault = 'the start';
+  #lastFault = RUN_START;
   #lastWriteAtMs = performance.now();
   #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
   #faultBeforeGap = this.#lastFault;

@@ -25,6 +25,13 @@ it.each<[string, Partial<ChaosReport>]>([
   expect(render(change).at(-1)).toContain(verdict);
 });
 
+it.each([
+  ['node1 is killed', '3.0 s, after this event: node1 is killed.'],
+  ['the start', '3.0 s, starting before the first fault.'],
+])('places the longest gap after "%s"', (after, text) => {
+  expect(render({ longestGap: { ms: 3_000, after } })).toContain(`Longest time without an acknowledged write: ${text}`);
+});
+
 it('warns only if writes were unavailable for long', () => {
   expect(render({}).join()).not.toContain('WARNING');
   const violation = { kind: 'liveness', detail: 'node1 exited.', operations: [] } as const;
