@@ -116,7 +116,7 @@ export interface Effects {
   readonly sendAfterPersist: readonly OutgoingMessage[];
   /** The entries to apply. All of them are durable on this node. */
   readonly committed: CommittedRange | null;
-  /** The results of proposals and reads. */
+  /** The results of client requests. */
   readonly outcomes: readonly Outcome[];
   /** Entries to read from the log store and return as `logRead` inputs. */
   readonly logReads: readonly LogRead[];
