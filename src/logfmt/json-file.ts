@@ -1,8 +1,7 @@
 // Helpers for the small, checksummed JSON files in a data directory.
 
 import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
-import { getErrorMessage } from '../lib/errors.ts';
-import { isRecord, type JsonObject } from '../lib/json.ts';
+import { isRecord, type JsonObject, tryParseJson } from '../lib/json.ts';
 import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
 import { createDamagedResult, type Decoded } from './records.ts';
@@ -16,12 +15,10 @@ export function decodeJsonFile(bytes: Uint8Array): Decoded<JsonObject> {
   if (bytes.length > SMALL_BODY_BYTES_MAX) return createDamagedResult(`it is ${bytes.length} bytes long`);
   const text = tryDecodeUtf8(bytes);
   if (text === undefined) return createDamagedResult('it is not UTF-8 text');
-  try {
-    const value: unknown = JSON.parse(text);
-    return isRecord(value) ? { type: 'value', value } : createDamagedResult('it is not a JSON object');
-  } catch (error) {
-    return createDamagedResult(`it is not JSON: ${getErrorMessage(error)}`);
-  }
+  // The parser's own message would quote the damaged bytes, including newlines and control characters.
+  const value = tryParseJson(text);
+  if (value === undefined) return createDamagedResult('it is not JSON');
+  return isRecord(value) ? { type: 'value', value } : createDamagedResult('it is not a JSON object');
 }
 
 /** Computes the CRC-32 of the compact JSON, as eight hex digits. The result depends on key order. */

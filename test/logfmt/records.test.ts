@@ -165,6 +165,10 @@ describe('node.json', () => {
     expect(decoded).toEqual({ type: 'damaged', detail: expect.stringContaining(detail) });
   });
 
+  it('is reported as damaged without quoting its bytes', () => {
+    expect(decodeIdentity(encodeUtf8('x\n\0'))).toEqual({ type: 'damaged', detail: 'it is not JSON' });
+  });
+
   it('is of another version, and not damaged, if its checksum matches a content that is not known', () => {
     const { checksum: _, ...content } = JSON.parse(decodeUtf8(encodeIdentity(identity)));
     for (const change of [{ formatVersion: 6 }, { extra: 1 }, { peers: {} }]) {
