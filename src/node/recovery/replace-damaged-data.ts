@@ -2,7 +2,6 @@ import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
@@ -113,7 +112,7 @@ export function createReplacementError(damageError: RaftError, rejoinError: Raft
 /** Throws if the cluster has a different id, or if this node is neither a member nor about to join. */
 async function requireMembership(
   targetCluster: ClusterEndpoints,
-  self: Pick<NodeOptions, 'id' | 'dataDir' | 'join'>,
+  self: Pick<NodeOptions, 'id' | 'join'>,
   ownClusterId: string | undefined,
 ): Promise<void> {
   const { clusterId, members } = await fetchLeaderStatus(targetCluster);
@@ -121,7 +120,8 @@ async function requireMembership(
   if (ownClusterId !== undefined && ownClusterId !== clusterId)
     throw new RaftError('configuration', 'The other nodes belong to another cluster.', {
       suggestions: [
-        `raft node rejoin --data-dir ${quoteShellArg(self.dataDir)} --server URL   # copies the data of the cluster at URL`,
+        // Do not suggest `--server` here: it lets a rejoin evict the other cluster's member with this ID.
+        'Rejoin only if they were recovered or restored. Otherwise, an unrelated cluster has reused their addresses.',
       ],
     });
   if (member === undefined && self.join === undefined)
