@@ -25,6 +25,9 @@ const PATIENCE_MS = 60_000;
 /** As long as a whole test may take: the start of a shared cluster may have to build an earlier release. */
 const SHARED_START_MS_MAX = 300_000;
 
+/** How many of a node's last lines of output a failure shows. */
+const REPORTED_LINES = 25;
+
 /** Above 2^53, so that an id that is rounded anywhere is another node's. */
 const FIRST_ID = 13529762455909600464n;
 
@@ -183,7 +186,18 @@ export class RealCluster {
       if (statuses.length < this.nodes.length) return undefined;
       const ends = statuses.flatMap((s) => [s.lastIndex, s.commitIndex, s.lastApplied]);
       return new Set(ends).size === 1 ? true : undefined;
+    }).catch(async (cause: unknown) => {
+      const states = await Promise.all(this.nodes.map((node) => this.#describe(node)));
+      throw new Error(`The cluster did not settle.\n${states.join('\n')}`, { cause });
     });
+  }
+
+  /** Returns a node's status and last output, because its directory is deleted when the test ends. */
+  async #describe(node: RealNode): Promise<string> {
+    const state = this.running().includes(node)
+      ? await this.client.status(node.url).then(JSON.stringify, String)
+      : `exited with ${node.process.exitCode ?? node.process.signalCode}`;
+    return [`${node.name}: ${state}`, ...this.outputOf(node).split('\n').slice(-REPORTED_LINES)].join('\n  ');
   }
 
   /** The logs of all nodes hold the same entries. Compares them one by one: a diff of long logs is unreadable. */
