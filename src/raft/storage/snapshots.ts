@@ -103,7 +103,9 @@ export class SnapshotFiles implements SnapshotStore {
       }
       await this.#disk.rename(temporaryPath, getSnapshotPath(info.index));
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
-      const indexes = await this.#listIndexes();
+      // Neither count nor delete newer files. One may be a leader's snapshot that has just been installed, or a damaged
+      // one that was skipped at startup.
+      const indexes = (await this.#listIndexes()).filter((index) => index <= info.index);
       const retainCount = options.kept();
       for (const oldIndex of indexes.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(oldIndex));
       // The log may be compacted through `coveredThrough`, the index of the oldest retained snapshot.

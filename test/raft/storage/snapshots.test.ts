@@ -54,6 +54,18 @@ describe('a saved snapshot', () => {
     expect((await newestOn(disk)).snapshot?.info.index).toBe(8);
   });
 
+  it('is not displaced by a newer one, which may be damaged, and does not displace it either', async () => {
+    const disk = new FakeDisk({ seed: 1 });
+    const files = new SnapshotFiles(disk.mount());
+    for (const index of [7, 9]) await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
+    await (await disk.mount().open(getSnapshotPath(logIndex(9)), { create: false }))?.truncate(1);
+
+    const { coveredThrough } = await files.save(infoAt(8), [encodeUtf8('state 8')], { kept: () => 1 });
+
+    expect(coveredThrough).toBe(8);
+    expect([...disk.copyFiles().keys()].sort()).toEqual([8, 9].map((index) => getSnapshotPath(logIndex(index))));
+  });
+
   it('stays if there is no room for the next one, which leaves nothing behind', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
