@@ -159,17 +159,19 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
 }
 
 /**
- * Sends the next chunk of a snapshot (§7). The runtime fills in `data`. A transfer keeps its snapshot even if a newer
- * one is taken: otherwise the transfer to a slow peer would restart forever.
+ * Sends the next chunk of a snapshot (§7). The runtime fills in `data`. A transfer that has begun keeps its snapshot
+ * even if a newer one is taken: otherwise the transfer to a slow peer would restart forever. At byte 0, it switches to
+ * the newest. That is also where a peer returns to if the older file turns out to be damaged or deleted.
  */
 function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
-  if (progress.snapshot === null || progress.snapshot.index < state.log.baseIndex) {
-    const { index, term } = requirePresent(state.snapshot, 'the snapshot that replaces the log');
+  const newest = requirePresent(state.snapshot, 'the snapshot that replaces the log');
+  const lowestUsableIndex = progress.snapshot?.receivedBytes === 0 ? newest.index : state.log.baseIndex;
+  if (progress.snapshot === null || progress.snapshot.index < lowestUsableIndex) {
     // `progressMs` is when the transfer last advanced. A transfer blocks compaction until it stalls, so a transfer to a
     // peer that is down starts out as stalled.
     const progressMs = hasRecentContact(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
-    progress.snapshot = { index, term, receivedBytes: 0, progressMs };
+    progress.snapshot = { index: newest.index, term: newest.term, receivedBytes: 0, progressMs };
   }
   const { index, term, receivedBytes } = progress.snapshot;
   // Send one chunk at a time: each response contains the offset of the next.
