@@ -1,5 +1,6 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import type { CoreState } from '../../core/state.ts';
 import { type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
 import type { Snapshotter } from './snapshotter.ts';
@@ -13,6 +14,7 @@ const CHUNK_PAUSE_MS = 250;
 const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
+  readonly core: Pick<CoreState, 'durableIndex'>;
   readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'isFindable'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
@@ -56,9 +58,11 @@ export class Scrubber {
 
   /** Reads the entire log. The store throws if an entry is damaged. */
   async #scrubLog(): Promise<void> {
-    const { store } = this.#deps;
+    const { core, store } = this.#deps;
+    // Leave new entries to the next pass. Otherwise, steady writes would keep this one from reaching the snapshot.
+    const lastIndex = core.durableIndex;
     let nextIndex: LogIndex = store.firstIndex();
-    for (;;) {
+    while (nextIndex <= lastIndex) {
       // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
       // segments too: the node already reports its log as lost, and its next start checks what is left.
       if ((await store.isFindable?.().catch(() => true)) === false) return;

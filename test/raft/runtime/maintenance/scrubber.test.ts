@@ -1,19 +1,16 @@
 import { expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../src/lib/errors.ts';
 import { systemClock } from '../../../../src/raft/clock.ts';
-import { logIndex } from '../../../../src/raft/model/brands.ts';
-import { Scrubber } from '../../../../src/raft/runtime/maintenance/scrubber.ts';
+import { type LogIndex, logIndex, term } from '../../../../src/raft/model/brands.ts';
+import { Scrubber, type ScrubberDeps } from '../../../../src/raft/runtime/maintenance/scrubber.ts';
 import { unused } from '../../../support/unused-store.ts';
 
-/** Runs one pass over a log that cannot be read, and returns the failures that the scrubber reports. */
-async function scrubUnreadableLog(isFindable: () => Promise<boolean>): Promise<readonly unknown[]> {
+/** Runs one pass, and returns the failures that the scrubber reports. */
+async function scrubOnce({ core, store }: Pick<ScrubberDeps, 'core' | 'store'>): Promise<readonly unknown[]> {
   const onFailure = vi.fn();
   const scrubber: Scrubber = new Scrubber({
-    store: {
-      firstIndex: () => logIndex(1),
-      isFindable,
-      read: () => Promise.reject(new RaftError('damaged', 'The segment is damaged.')),
-    },
+    core,
+    store,
     snapshots: {
       scrub: async () => {
         scrubber.stop();
@@ -29,6 +26,11 @@ async function scrubUnreadableLog(isFindable: () => Promise<boolean>): Promise<r
   return onFailure.mock.calls.flat();
 }
 
+function scrubUnreadableLog(isFindable: () => Promise<boolean>): Promise<readonly unknown[]> {
+  const read = () => Promise.reject(new RaftError('damaged', 'The segment is damaged.'));
+  return scrubOnce({ core: { durableIndex: logIndex(1) }, store: { firstIndex: () => logIndex(1), isFindable, read } });
+}
+
 it('a damaged log stops the node, even if its directory cannot be listed', async () => {
   expect(await scrubUnreadableLog(async () => true)).toMatchObject([{ code: 'damaged' }]);
   expect(await scrubUnreadableLog(() => Promise.reject(new Error('EMFILE')))).toMatchObject([{ code: 'damaged' }]);
@@ -36,4 +38,17 @@ it('a damaged log stops the node, even if its directory cannot be listed', async
 
 it('a deleted log does not stop the node, whose state may be the last copy', async () => {
   expect(await scrubUnreadableLog(async () => false)).toEqual([]);
+});
+
+it('a pass reads the whole log and ends, even if entries keep arriving', async () => {
+  const core = { durableIndex: logIndex(3) };
+  const readIndexes: number[] = [];
+  const read = async (index: LogIndex) => {
+    readIndexes.push(index);
+    core.durableIndex = logIndex(core.durableIndex + 1);
+    return index > 10 ? [] : [{ index, term: term(1), command: new Uint8Array(0) }];
+  };
+
+  expect(await scrubOnce({ core, store: { firstIndex: () => logIndex(1), read } })).toEqual([]);
+  expect(readIndexes).toEqual([1, 2, 3]);
 });
