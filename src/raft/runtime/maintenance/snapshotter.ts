@@ -45,6 +45,8 @@ export class Snapshotter {
   #isSaving = false;
   /** Set after a failed attempt. `takeIfDue` then does nothing until the next `checkSpace`. */
   #hasFailed = false;
+  /** Set by `replaceDamaged`, until a snapshot has been saved. */
+  #needsReplacement = false;
 
   constructor(deps: SnapshotterDeps) {
     this.#deps = deps;
@@ -88,8 +90,10 @@ export class Snapshotter {
   /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
     const { core, applier, machine, logBytesMin } = this.#deps;
+    if (this.#isSaving || this.#hasFailed || !machine.canSnapshot) return;
+    if (this.#needsReplacement) return void this.#takeSnapshot(false);
     const newLogBytes = this.#getLogBytesSinceSnapshot();
-    if (this.#isSaving || this.#hasFailed || newLogBytes === 0 || !machine.canSnapshot) return;
+    if (newLogBytes === 0) return;
     const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
@@ -100,9 +104,10 @@ export class Snapshotter {
     void this.#takeSnapshot(halfSpareBytes < intervalBytes);
   }
 
-  /** Takes a snapshot even if none is due. Called when the newest snapshot on disk is found to be damaged. */
+  /** Makes a snapshot due because the newest was damaged and has been deleted, even if a peer was receiving it. */
   replaceDamaged(): void {
-    if (!this.#isSaving && !isSendingSnapshot(this.#deps.core)) void this.#takeSnapshot(false);
+    this.#needsReplacement = true;
+    this.takeIfDue();
   }
 
   #getLogBytesSinceSnapshot(): number {
@@ -124,6 +129,7 @@ export class Snapshotter {
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
         pause: createPacer(clock),
       });
+      this.#needsReplacement = false;
       this.#lastSnapshotBytes = bytes;
       this.#appliedBytesAtSnapshot = appliedBytes;
       await freeSpace.measure();
