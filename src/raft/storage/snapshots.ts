@@ -1,4 +1,5 @@
 import { requirePresent } from '../../lib/assert.ts';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { checkSnapshot, encodeSnapshot, readSnapshot, readSnapshotInfo } from '../../logfmt/snapshot.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
@@ -73,6 +74,8 @@ export class SnapshotFiles implements SnapshotStore {
         if (position >= lastPauseOffset + SCRUB_STEP_BYTES) {
           await pause();
           lastPauseOffset = position;
+          // Give up on a deleted file: its disk space is not freed while it is open.
+          if (!(await this.#listIndexes()).includes(index)) return EMPTY_BYTES;
         }
         return await read(position, length);
       }),
@@ -86,7 +89,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async read(index: LogIndex, offset: number, length: number): Promise<Uint8Array> {
     const bytes = await this.#readFile(getSnapshotPath(index), (read) => read(offset, length));
-    return bytes ?? new Uint8Array(0);
+    return bytes ?? EMPTY_BYTES;
   }
 
   async save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot> {

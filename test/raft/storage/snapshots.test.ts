@@ -66,6 +66,18 @@ describe('a saved snapshot', () => {
     expect([...disk.copyFiles().keys()].sort()).toEqual([8, 9].map((index) => getSnapshotPath(logIndex(index))));
   });
 
+  it('is scrubbed only until a newer one replaces it, so that its space is freed', async () => {
+    const files = new SnapshotFiles(new FakeDisk({ seed: 1 }).mount());
+    await files.save(infoAt(7), [new Uint8Array(5 * MIB)], { kept: () => 1 });
+    let pauseCount = 0;
+
+    const isIntact = await files.scrub(async () => {
+      if (++pauseCount === 1) await files.save(infoAt(8), [encodeUtf8('state 8')], { kept: () => 1 });
+    });
+
+    expect([isIntact, pauseCount]).toEqual([true, 1]);
+  });
+
   it('stays if there is no room for the next one, which leaves nothing behind', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
