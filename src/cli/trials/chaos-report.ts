@@ -54,7 +54,9 @@ export function renderChaosSummary(report: ChaosReport): string {
     ...(keptKeys === null ? [] : [`The test keys were kept: raft kv list ${keptKeys}`]),
     '',
     // A liveness failure explains the gap better than a guess about the host.
-    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness' ? [] : [warnOfLongGap(longestGap.ms)]),
+    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness'
+      ? []
+      : [formatLongGapWarning(longestGap.ms)]),
     describeVerdict(report),
   ].join('\n');
 }
@@ -64,7 +66,7 @@ function describeLongestGap({ ms, after }: ChaosReport['longestGap']): string {
   return `Longest time without an acknowledged write: ${(ms / 1_000).toFixed(1)} s, ${start}.`;
 }
 
-function warnOfLongGap(gapMs: number): string {
+function formatLongGapWarning(gapMs: number): string {
   return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
 }
 

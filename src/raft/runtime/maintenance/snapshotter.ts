@@ -136,7 +136,7 @@ export class Snapshotter {
       logger.info(`saved a snapshot at index ${position.index}: ${bytes} bytes`);
       driver.enqueue({ type: 'snapshotSaved', snapshot, coveredThrough });
     } catch (error) {
-      // This is not fatal: the log still contains all entries.
+      // Keep running and retry: the log is compacted only after a successful save.
       this.#hasFailed = true;
       const { code, message } = toRaftError(error);
       if (code !== 'stopping') logger.warn(`The snapshot at index ${position.index} was not saved: ${message}`);
