@@ -67,6 +67,23 @@ it('a node that finds its newest snapshot damaged saves another one', async () =
   expect(warnings).toHaveLength(1);
 });
 
+it.each([1, 2])('a node catches up although the leader has lost %i of its two snapshots', async (lostCount) => {
+  const cluster = snapshotCluster(1);
+  const [away, ...others] = cluster.nodes as [SimNode, ...SimNode[]];
+  for (const node of others) cluster.start(node);
+  const leader = await nextLeader(cluster);
+  await writeAll(cluster, leader);
+  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
+  const disk = leader.disk.mount();
+  for (const name of (await outcomeOf(cluster, disk.list(SNAPSHOT_DIRECTORY))).slice(-lostCount))
+    await outcomeOf(cluster, disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`));
+
+  cluster.start(away);
+  await runUntil(cluster, 30_000, () => (getNodeStatus(away)?.lastApplied ?? 0) > COMMANDS);
+
+  expect(await valueAt(away, 'key-9')).toBe('199');
+});
+
 async function damageNewest(disk: Disk): Promise<void> {
   const newest = requirePresent((await disk.list(SNAPSHOT_DIRECTORY)).at(-1), 'snapshot');
   const file = await disk.open(`${SNAPSHOT_DIRECTORY}/${newest}`, { create: false });

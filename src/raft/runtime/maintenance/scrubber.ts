@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { CoreState } from '../../core/state.ts';
-import { type LogIndex, logIndex } from '../../model/brands.ts';
+import { INDEX_ZERO, type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
 import type { Snapshotter } from './snapshotter.ts';
 
@@ -14,7 +14,7 @@ const CHUNK_PAUSE_MS = 250;
 const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
-  readonly core: Pick<CoreState, 'durableIndex'>;
+  readonly core: Pick<CoreState, 'durableIndex' | 'snapshot'>;
   readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'isFindable'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
@@ -41,9 +41,9 @@ export class Scrubber {
       for (;;) {
         await this.#pause(PASS_PAUSE_MS);
         await this.#scrubLog();
-        // `scrub` returns false if the snapshot was damaged.
-        if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
-        logger.warn('The newest snapshot is damaged. The node will save a new one.');
+        const isIntact = await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS), await this.#findRequiredIndex());
+        if (isIntact) continue;
+        logger.warn('The newest snapshot is damaged or missing. The node will save a new one.');
         snapshotter.replaceDamaged();
       }
     } catch (error) {
@@ -65,7 +65,7 @@ export class Scrubber {
     while (nextIndex <= lastIndex) {
       // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
       // segments too: the node already reports its log as lost, and its next start checks what is left.
-      if ((await store.isFindable?.().catch(() => true)) === false) return;
+      if (await this.#isLogDeleted()) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
       const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
@@ -74,6 +74,19 @@ export class Scrubber {
       nextIndex = logIndex(lastEntry.index + 1);
       await this.#pause(CHUNK_PAUSE_MS);
     }
+  }
+
+  /** Returns the index of the snapshot that must be on disk, or zero if none is required. */
+  async #findRequiredIndex(): Promise<LogIndex> {
+    // The whole directory may be gone, or another may have taken its place. Do not write into it unasked.
+    if (await this.#isLogDeleted()) return INDEX_ZERO;
+    const { snapshot, durableIndex } = this.#deps.core;
+    // A leader's snapshot is ahead of `durableIndex` until it has been installed.
+    return snapshot !== null && snapshot.index <= durableIndex ? snapshot.index : INDEX_ZERO;
+  }
+
+  async #isLogDeleted(): Promise<boolean> {
+    return (await this.#deps.store.isFindable?.().catch(() => true)) === false;
   }
 
   #pause(durationMs: number): Promise<void> {

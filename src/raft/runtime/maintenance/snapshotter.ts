@@ -104,7 +104,7 @@ export class Snapshotter {
     void this.#takeSnapshot(halfSpareBytes < intervalBytes);
   }
 
-  /** Makes a snapshot due because the newest was damaged and has been deleted, even if a peer was receiving it. */
+  /** Makes a snapshot due because the newest is damaged or missing, even if a peer was receiving it. */
   replaceDamaged(): void {
     this.#needsReplacement = true;
     this.takeIfDue();
