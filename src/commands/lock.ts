@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
-import { optionalArgument } from '../cli/flags/arguments.ts';
+import { leadingArgument } from '../cli/flags/arguments.ts';
 import { countFlag, leaseTtlFlag, longDurationFlag, requestFlags } from '../cli/flags/flags.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
@@ -46,7 +46,7 @@ token that increases with each holder. If the lock is lost or cannot be renewed,
 
   static override strict = false;
 
-  static override args = { name: optionalArgument('The name of the lock. With --list, a name prefix.') };
+  static override args = { name: leadingArgument() };
 
   static override flags = {
     try: Flags.boolean({

@@ -19,7 +19,7 @@ const DEFAULT_INTERVAL_MS = 1_000;
 const NON_TTY_COLUMNS = 100;
 
 export class Top extends BaseCommand {
-  static override summary = 'Watch a cluster live: its health, its nodes and its problems.';
+  static override summary = "Watch a cluster's health, nodes and problems in real time.";
 
   static override description =
     prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes are

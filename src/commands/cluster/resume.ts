@@ -5,8 +5,8 @@ export class ClusterResume extends SignalCommand {
   static override summary = 'Resume paused nodes in a local cluster with SIGCONT.';
 
   static override description =
-    prose`After a long pause, a node resets its timers, so that it does not mistake the pause for a failure of the
-others.`;
+    prose`After a long pause, a node resets its timers, so that it does not mistake the pause for a peer
+failure.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> node1 node2'];
 

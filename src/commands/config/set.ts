@@ -9,9 +9,8 @@ export class ConfigSet extends MembershipCommand {
   static override summary = 'Set the full member list of a cluster in one change.';
 
   static override description =
-    prose`List every member of the new configuration. Members that you leave out are removed. New voters catch up with
-the log before they vote. The cluster stays available during the change. If the change fails, the voters stay as they
-were.`;
+    prose`Members that you leave out are removed. New voters catch up with the log before they vote. The cluster stays
+available during the change. If the change fails, the voters stay as they were.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 http://127.0.0.1:7605',

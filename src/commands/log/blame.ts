@@ -27,7 +27,7 @@ export class LogBlame extends LogCommand {
     prose`Replays the log, from the first entry or from a snapshot. In raft's own logs, commands that changed nothing,
 such as a failed cas or a client's retry, are omitted. For etcd, Consul and Nomad, failed writes are listed with the
 reason. The exit code is 3 if no successful write to the key is found. Authors are shown if the log records them, as
-it does for clients with a TLS certificate. Safe to run on a live node.`;
+it does for clients with a certificate or token. Safe to run on a live node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { optionalArgument } from '../../cli/flags/arguments.ts';
+import { leadingArgument, optionalArgument } from '../../cli/flags/arguments.ts';
 import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
@@ -24,7 +24,9 @@ export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
 
   static override description =
-    prose`Finds deletions in the log, the database's old revisions, and any backups. Transient Kubernetes objects, such
+    prose`LOG is an etcd data directory or backup. In a terminal, it defaults to the installed etcd.
+
+Finds deletions in the log, the database's old revisions, and any backups. Transient Kubernetes objects, such
 as Events and Leases, are always omitted. Objects that controllers recreate are omitted unless you name them. With
 --output, writes the selected objects as they were before deletion began, reports any that it skips, and prints the
 kubectl commands that restore the rest. If you select by etcd key or --prefix, the file is input for etcdctl txn
@@ -43,7 +45,7 @@ cluster is modified.`;
   static override strict = false;
 
   static override args = {
-    log: optionalArgument('A single etcd data directory or backup. In a terminal, defaults to the installed etcd.'),
+    log: leadingArgument(),
     names: optionalArgument('Only these objects, such as deployment/api or configmaps, or these keys.'),
   };
 

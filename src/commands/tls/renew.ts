@@ -11,7 +11,7 @@ import {
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {
-  static override summary = 'Renew all certificates in the directory of a certificate authority (CA).';
+  static override summary = 'Renew all certificates in a certificate authority (CA) directory.';
 
   static override description =
     prose`Reissues the files from raft tls issue with new keys, to be copied over the old ones. To replace the CA too,
