@@ -72,14 +72,16 @@ foreground.`;
     const dataDir = flags['data-dir'];
     if ((args.node === undefined) === (dataDir === undefined))
       throw createUsageError('Give the name of a node of the local cluster, or --data-dir.');
-    if (dataDir === undefined) await this.#rejoinLocalClusterNode(args.node ?? '', flags.dir);
+    if (dataDir === undefined) await this.#rejoinLocalClusterNode(args.node ?? '', flags);
     else await this.#rejoinByDataDir(dataDir, flags);
   }
 
-  async #rejoinLocalClusterNode(name: string, dir: string | undefined): Promise<void> {
+  async #rejoinLocalClusterNode(name: string, { dir, server }: ServerFlags): Promise<void> {
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
+    if (server !== undefined)
+      this.note(`--server is ignored: ${node.name} rejoins the local cluster in ${cluster.dir}.`);
     await requireLoadableMachine(cluster);
     const targetCluster = toTargetCluster(cluster);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
@@ -111,7 +113,7 @@ foreground.`;
     const localNode = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
     if (cluster !== undefined && localNode !== undefined) {
       this.overrideClusterFlags({ dir: cluster.dir });
-      return this.#rejoinLocalClusterNode(localNode.name, cluster.dir);
+      return this.#rejoinLocalClusterNode(localNode.name, { ...flags, dir: cluster.dir });
     }
     const startupSettings = await readStartupSettings(dataDir);
     if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);

@@ -16,7 +16,10 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
     stderr: expect.stringContaining('raft node rejoin --data-dir'),
   });
 
-  await cluster.do('node rejoin node3');
+  expect(await cluster.run('node', 'rejoin', 'node3', '--server', (await cluster.node('node1')).url)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('--server is ignored'),
+  });
 
   const { members } = await cluster.leader();
   expect(members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
