@@ -38,9 +38,8 @@ export class ClusterUp extends BaseCommand {
   static override summary = 'Start a local cluster, with one process per node.';
 
   static override description =
-    prose`The first run bootstraps the cluster; later runs reuse its nodes and data. Prints the output of the nodes
-until you press Ctrl-C, which stops them all. A node that dies is reported, but not restarted. With --detach, the
-command returns and the nodes keep running.`;
+    prose`The first run bootstraps the cluster; later runs reuse its nodes and data. Without --detach, prints the
+nodes' output until you press Ctrl-C, which stops them all. A node that dies is reported, but not restarted.`;
 
   static override usage = 'cluster up [-n N] [--restore FILE [--at INDEX|TIME]] [FLAGS]';
 
@@ -60,7 +59,7 @@ command returns and the nodes keep running.`;
     'base-port': integerFlag({
       min: 0,
       max: 65_535,
-      description: `First of the consecutive ports for the nodes, or 0 for any free ports. Default: ${CLUSTER_DEFAULTS.basePort}.`,
+      description: `Start of the nodes' port range, or 0 for any free ports. Default: ${CLUSTER_DEFAULTS.basePort}.`,
       helpValue: 'PORT',
     }),
     restore: Flags.string({

@@ -12,7 +12,7 @@ export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';
 
   static override description =
-    prose`Returns once a majority of the voters has the write on disk. Without --ttl or --keep-alive, the key never
+    prose`Returns once a majority of voters have the write on disk. Without --ttl or --keep-alive, the key never
 expires, even if it had a TTL before.`;
 
   static override examples = [

@@ -12,8 +12,7 @@ import { createUsageError } from '../../lib/errors.ts';
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys atomically, if all conditions hold.';
 
-  static override description =
-    prose`Applies all changes in one log entry, or none of them. The exit code is 3 if a condition does not hold.
+  static override description = prose`All changes share one log entry. The exit code is 3 if a condition does not hold.
 Condition and change flags can be repeated. If a key contains "=", pass the transaction as JSON.`;
 
   static override examples = [

@@ -14,8 +14,8 @@ export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates in a certificate authority (CA) directory.';
 
   static override description =
-    prose`Reissues the files from raft tls issue with new keys, to be copied over the old ones. To replace the CA too,
-follow the steps in docs/guides/tls.md: distribute the files from --new-ca before you use --forget-old-ca.`;
+    prose`Reissues each certificate with a new key. Copy the new files to the hosts that use them. To replace the CA
+too, follow the steps in docs/guides/tls.md: distribute the files from --new-ca before you use --forget-old-ca.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
