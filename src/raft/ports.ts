@@ -46,11 +46,8 @@ export interface SnapshotStore {
   save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot>;
   /** Loads the newest intact snapshot, if there is one. */
   newest(): Promise<Snapshot | undefined>;
-  /**
-   * Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. Also
-   * returns false if no snapshot reaches `indexMin`, which means that the newest one is missing.
-   */
-  scrub(pause: () => Promise<void>, indexMin?: LogIndex): Promise<boolean>;
+  /** Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. */
+  scrub(pause: () => Promise<void>): Promise<boolean>;
   /** Reads a chunk of a snapshot file: short at the end of the file, and empty if the snapshot does not exist. */
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */

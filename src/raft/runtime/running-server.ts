@@ -144,7 +144,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         this.clusterLevel.enableCommands();
         return this.clusterLevel.raiseIfNewCluster();
       },
-      () => this.#logMaintenance.checkFiles(),
+      async () => {
+        await this.#logMaintenance.checkFiles();
+        // If the log is gone too, the whole directory may have been deleted or replaced on purpose.
+        if (!this.#logMaintenance.isLogMissing) await this.#snapshotter.checkFile();
+      },
       () => this.machineService.maintain(),
     ];
     this.#cancelPeriodicTasks = periodicTasks.map((task) => runPeriodically(options.clock, CHECK_INTERVAL_MS, task));

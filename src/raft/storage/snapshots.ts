@@ -64,9 +64,9 @@ export class SnapshotFiles implements SnapshotStore {
     return index === undefined ? undefined : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
   }
 
-  async scrub(pause: () => Promise<void>, indexMin = INDEX_ZERO): Promise<boolean> {
+  /** Rereads the newest snapshot to verify it. If it is damaged, deletes it and returns false. */
+  async scrub(pause: () => Promise<void>): Promise<boolean> {
     const index = (await this.#listIndexes()).at(-1);
-    if ((index ?? INDEX_ZERO) < indexMin) return false;
     if (index === undefined) return true;
     let lastPauseOffset = 0;
     const info = await this.#readFile(getSnapshotPath(index), (read) =>

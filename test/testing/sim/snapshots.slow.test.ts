@@ -79,7 +79,7 @@ it.each([1, 2])('a node catches up although the leader has lost %i of its two sn
     await outcomeOf(cluster, disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`));
 
   cluster.start(away);
-  await runUntil(cluster, 30_000, () => (getNodeStatus(away)?.lastApplied ?? 0) > COMMANDS);
+  await runUntil(cluster, 5_000, () => (getNodeStatus(away)?.lastApplied ?? 0) > COMMANDS);
 
   expect(await valueAt(away, 'key-9')).toBe('199');
 });

@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { CoreState } from '../../core/state.ts';
-import { INDEX_ZERO, type LogIndex, logIndex } from '../../model/brands.ts';
+import { type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
 import type { Snapshotter } from './snapshotter.ts';
 
@@ -14,12 +14,12 @@ const CHUNK_PAUSE_MS = 250;
 const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
-  readonly core: Pick<CoreState, 'durableIndex' | 'snapshot'>;
+  readonly core: Pick<CoreState, 'durableIndex'>;
   readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'isFindable'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly snapshotter: Pick<Snapshotter, 'replaceDamaged'>;
+  readonly snapshotter: Pick<Snapshotter, 'replaceNewest'>;
   /** Reports that the log is damaged. */
   onFailure(reason: RaftError): void;
 }
@@ -41,10 +41,10 @@ export class Scrubber {
       for (;;) {
         await this.#pause(PASS_PAUSE_MS);
         await this.#scrubLog();
-        const isIntact = await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS), await this.#findRequiredIndex());
-        if (isIntact) continue;
-        logger.warn('The newest snapshot is damaged or missing. The node will save a new one.');
-        snapshotter.replaceDamaged();
+        // `scrub` returns false if the snapshot was damaged.
+        if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
+        logger.warn('The newest snapshot is damaged. The node will save a new one.');
+        snapshotter.replaceNewest();
       }
     } catch (error) {
       if (!this.#isStopped) onFailure(toRaftError(error));
@@ -65,7 +65,7 @@ export class Scrubber {
     while (nextIndex <= lastIndex) {
       // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
       // segments too: the node already reports its log as lost, and its next start checks what is left.
-      if (await this.#isLogDeleted()) return;
+      if ((await store.isFindable?.().catch(() => true)) === false) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
       const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
@@ -74,19 +74,6 @@ export class Scrubber {
       nextIndex = logIndex(lastEntry.index + 1);
       await this.#pause(CHUNK_PAUSE_MS);
     }
-  }
-
-  /** Returns the index of the snapshot that must be on disk, or zero if none is required. */
-  async #findRequiredIndex(): Promise<LogIndex> {
-    // The whole directory may be gone, or another may have taken its place. Do not write into it unasked.
-    if (await this.#isLogDeleted()) return INDEX_ZERO;
-    const { snapshot, durableIndex } = this.#deps.core;
-    // A leader's snapshot is ahead of `durableIndex` until it has been installed.
-    return snapshot !== null && snapshot.index <= durableIndex ? snapshot.index : INDEX_ZERO;
-  }
-
-  async #isLogDeleted(): Promise<boolean> {
-    return (await this.#deps.store.isFindable?.().catch(() => true)) === false;
   }
 
   #pause(durationMs: number): Promise<void> {

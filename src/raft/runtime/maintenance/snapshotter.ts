@@ -5,6 +5,7 @@ import { sleepOnClock } from '../../../lib/time.ts';
 import { isSendingSnapshot } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
+import { INDEX_ZERO, type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
@@ -42,10 +43,12 @@ export class Snapshotter {
   readonly #deps: SnapshotterDeps;
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot = 0;
+  /** The index of the last snapshot saved here, which the core learns slightly later. */
+  #savedIndex = INDEX_ZERO;
   #isSaving = false;
   /** Set after a failed attempt. `takeIfDue` then does nothing until the next `checkSpace`. */
   #hasFailed = false;
-  /** Set by `replaceDamaged`, until a snapshot has been saved. */
+  /** Set by `replaceNewest`, until a snapshot has been saved. */
   #needsReplacement = false;
 
   constructor(deps: SnapshotterDeps) {
@@ -87,6 +90,19 @@ export class Snapshotter {
     this.takeIfDue();
   }
 
+  /** Replaces the newest snapshot if its file is gone. The node needs it to restart, and to catch up a follower. */
+  async checkFile(): Promise<void> {
+    const { snapshots, logger } = this.#deps;
+    const index = this.#getExpectedIndex();
+    if (index === INDEX_ZERO) return;
+    // An error is inconclusive, for example if too many files are open.
+    const firstByte = await snapshots.read(index, 0, 1).catch(() => undefined);
+    // A newer snapshot may have replaced this one during the read.
+    if (firstByte?.length !== 0 || index !== this.#getExpectedIndex()) return;
+    logger.warn('The newest snapshot is missing or unreadable. The node will save a new one.');
+    this.replaceNewest();
+  }
+
   /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
     const { core, applier, machine, logBytesMin } = this.#deps;
@@ -105,9 +121,18 @@ export class Snapshotter {
   }
 
   /** Makes a snapshot due because the newest is damaged or missing, even if a peer was receiving it. */
-  replaceDamaged(): void {
+  replaceNewest(): void {
     this.#needsReplacement = true;
     this.takeIfDue();
+  }
+
+  /** Returns the index of the snapshot that should be on disk, or zero if the node could not replace it right now. */
+  #getExpectedIndex(): LogIndex {
+    const { core, applier, machine } = this.#deps;
+    if (this.#isSaving || this.#needsReplacement || !machine.canSnapshot) return INDEX_ZERO;
+    const index = logIndex(Math.max(core.snapshot?.index ?? 0, this.#savedIndex));
+    // A leader's snapshot is ahead of the state machine until it has been installed and loaded.
+    return index <= applier.position.index ? index : INDEX_ZERO;
   }
 
   #getLogBytesSinceSnapshot(): number {
@@ -130,6 +155,7 @@ export class Snapshotter {
         pause: createPacer(clock),
       });
       this.#needsReplacement = false;
+      this.#savedIndex = position.index;
       this.#lastSnapshotBytes = bytes;
       this.#appliedBytesAtSnapshot = appliedBytes;
       await freeSpace.measure();
