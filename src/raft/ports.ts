@@ -48,6 +48,8 @@ export interface SnapshotStore {
   newest(): Promise<Snapshot | undefined>;
   /** Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. */
   scrub(pause: () => Promise<void>): Promise<boolean>;
+  /** Whether the snapshot's file exists, even if it is damaged. Optional for backward compatibility. */
+  exists?(index: LogIndex): Promise<boolean>;
   /** Reads a chunk of a snapshot file: short at the end of the file, and empty if the snapshot does not exist. */
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */

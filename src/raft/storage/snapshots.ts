@@ -75,16 +75,20 @@ export class SnapshotFiles implements SnapshotStore {
           await pause();
           lastPauseOffset = position;
           // Give up on a deleted file: its disk space is not freed while it is open.
-          if (!(await this.#listIndexes()).includes(index)) return EMPTY_BYTES;
+          if (!(await this.exists(index))) return EMPTY_BYTES;
         }
         return await read(position, length);
       }),
     );
     // A missing file is not damage: a newer snapshot may have replaced it during the scrub.
-    if (info !== undefined || !(await this.#listIndexes()).includes(index)) return true;
+    if (info !== undefined || !(await this.exists(index))) return true;
     await this.#lock?.requireHeld();
     await this.#disk.unlink(getSnapshotPath(index));
     return false;
+  }
+
+  async exists(index: LogIndex): Promise<boolean> {
+    return (await this.#listIndexes()).includes(index);
   }
 
   async read(index: LogIndex, offset: number, length: number): Promise<Uint8Array> {

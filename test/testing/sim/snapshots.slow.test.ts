@@ -3,7 +3,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
-import { SNAPSHOT_DIRECTORY } from '../../../src/raft/storage/layout.ts';
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from '../../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../../src/raft/storage/snapshots.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
@@ -30,6 +30,24 @@ async function writeAll(cluster: SimCluster, leader: SimNode): Promise<void> {
     await outcomeOf(cluster, serverOf(leader).command(Buffer.from(`put key-${n % 10} ${n}`)));
 }
 
+/** Returns a cluster that has saved snapshots and then gone idle, and the means to change its leader's files. */
+async function startIdleCluster(startedCount = 3) {
+  const cluster = snapshotCluster(1);
+  for (const node of cluster.nodes.slice(0, startedCount)) cluster.start(node);
+  const leader = await nextLeader(cluster);
+  await writeAll(cluster, leader);
+  const wait = (durationMs: number) => cluster.clock.run(cluster.clock.nowMs() + durationMs);
+  await wait(1_000);
+  const disk = leader.disk.mount();
+  const list = async (directory: string) => {
+    const names = await outcomeOf(cluster, disk.list(directory));
+    if (typeof names === 'string') throw new Error(`${directory} cannot be listed: ${names}`);
+    return names.map((name) => `${directory}/${name}`);
+  };
+  const remove = (path = '') => outcomeOf(cluster, disk.unlink(path));
+  return { cluster, leader, disk, wait, list, remove };
+}
+
 it('a node that starts again applies only what its last snapshot lacks', async () => {
   const cluster = snapshotCluster(1);
   for (const node of cluster.nodes) cluster.start(node);
@@ -50,38 +68,53 @@ it('a node that starts again applies only what its last snapshot lacks', async (
 });
 
 it('a node that finds its newest snapshot damaged saves another one', async () => {
-  const cluster = snapshotCluster(1);
-  for (const node of cluster.nodes) cluster.start(node);
-  const leader = await nextLeader(cluster);
-  await writeAll(cluster, leader);
-  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
-  const disk = leader.disk.mount();
+  const { cluster, leader, disk, wait } = await startIdleCluster();
   const warnings: string[] = [];
   const newest = () => outcomeOf(cluster, new SnapshotFiles(disk).newest(warnings));
   await outcomeOf(cluster, damageNewest(disk));
   await newest();
   expect(warnings).toHaveLength(1);
 
-  await cluster.clock.run(cluster.clock.nowMs() + 30_000);
+  await wait(30_000);
   expect(await newest()).toMatchObject({ info: { index: getNodeStatus(leader)?.lastApplied } });
   expect(warnings).toHaveLength(1);
 });
 
 it.each([1, 2])('a node catches up although the leader has lost %i of its two snapshots', async (lostCount) => {
-  const cluster = snapshotCluster(1);
-  const [away, ...others] = cluster.nodes as [SimNode, ...SimNode[]];
-  for (const node of others) cluster.start(node);
-  const leader = await nextLeader(cluster);
-  await writeAll(cluster, leader);
-  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
-  const disk = leader.disk.mount();
-  for (const name of (await outcomeOf(cluster, disk.list(SNAPSHOT_DIRECTORY))).slice(-lostCount))
-    await outcomeOf(cluster, disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`));
+  const { cluster, wait, list, remove } = await startIdleCluster(2);
+  const late = requirePresent(cluster.nodes[2], 'node');
+  for (const path of (await list(SNAPSHOT_DIRECTORY)).slice(-lostCount)) await remove(path);
 
-  cluster.start(away);
-  await runUntil(cluster, 5_000, () => (getNodeStatus(away)?.lastApplied ?? 0) > COMMANDS);
+  cluster.start(late);
+  await wait(5_000);
 
-  expect(await valueAt(away, 'key-9')).toBe('199');
+  expect(await valueAt(late, 'key-9')).toBe('199');
+});
+
+it('an idle node replaces a deleted snapshot each time, but not if its log is incomplete', async () => {
+  const { wait, list, remove } = await startIdleCluster();
+  const replaceNewest = async () => {
+    await remove((await list(SNAPSHOT_DIRECTORY)).at(-1));
+    await wait(3_000);
+    return (await list(SNAPSHOT_DIRECTORY)).length;
+  };
+
+  expect([await replaceNewest(), await replaceNewest()]).toEqual([2, 2]);
+  await remove((await list(LOG_DIRECTORY)).at(-1));
+  expect(await replaceNewest()).toBe(1);
+});
+
+it('an emptied snapshot does not displace the intact one before it', async () => {
+  const { cluster, disk, wait, list } = await startIdleCluster();
+  const [intact, newest = ''] = await list(SNAPSHOT_DIRECTORY);
+  const truncation = disk.open(newest, { create: false }).then((file) => file?.truncate(0));
+  await outcomeOf(cluster, truncation);
+
+  await wait(30_000);
+
+  const after = await list(SNAPSHOT_DIRECTORY);
+  expect(after).toEqual([intact, expect.any(String)]);
+  expect(after).not.toContain(newest);
 });
 
 async function damageNewest(disk: Disk): Promise<void> {

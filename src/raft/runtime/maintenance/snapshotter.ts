@@ -90,16 +90,19 @@ export class Snapshotter {
     this.takeIfDue();
   }
 
-  /** Replaces the newest snapshot if its file is gone. The node needs it to restart, and to catch up a follower. */
+  /**
+   * Replaces the newest snapshot if its file is gone: the node needs it to restart, and to catch up a follower. A
+   * damaged file is left to the scrubber, which deletes it first so that it does not displace an intact one.
+   */
   async checkFile(): Promise<void> {
     const { snapshots, logger } = this.#deps;
     const index = this.#getExpectedIndex();
     if (index === INDEX_ZERO) return;
     // An error is inconclusive, for example if too many files are open.
-    const firstByte = await snapshots.read(index, 0, 1).catch(() => undefined);
-    // A newer snapshot may have replaced this one during the read.
-    if (firstByte?.length !== 0 || index !== this.#getExpectedIndex()) return;
-    logger.warn('The newest snapshot is missing or unreadable. The node will save a new one.');
+    const isMissing = (await snapshots.exists?.(index).catch(() => true)) === false;
+    // A newer snapshot may have replaced this one during the check.
+    if (!isMissing || index !== this.#getExpectedIndex()) return;
+    logger.warn('The newest snapshot is missing. The node will save a new one.');
     this.replaceNewest();
   }
 

@@ -15,10 +15,11 @@ const APPLIED_INDEX = logIndex(9);
 function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, canSnapshot = true) {
   const logger = { info: vi.fn(), warn: vi.fn() };
   const position = { ...createInitialPosition(core.configuration), index: APPLIED_INDEX };
+  const applier = { appliedBytes: 0, position, copyBlockingSnapshot: unused };
   const snapshotter = new Snapshotter({
     core,
     driver: { enqueue: () => {} },
-    applier: { appliedBytes: 0, position, copyBlockingSnapshot: unused },
+    applier,
     machine: { canSnapshot, isSnapshotBlocking: false, snapshot: () => [], stateBytes: 0 },
     snapshots: { ...UNUSED_SNAPSHOTS, ...snapshots },
     freeSpace: new FreeSpace({ store: { ...UNUSED_STORE, logBytes: () => 0 }, freeBytes: async () => 2 ** 40 }, logger),
@@ -28,7 +29,7 @@ function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, c
     logBytesMin: 1,
     lastSnapshotBytes: 1,
   });
-  return { snapshotter, logger };
+  return { snapshotter, logger, applier };
 }
 
 function setSnapshot(core: CoreState, index: number): CoreState {
@@ -63,8 +64,8 @@ it('replaces a missing snapshot once, even before the core knows of the new one'
   const core = setSnapshot(restoredCore({ size: 3, entries: 10 }), 7);
   const save = vi.fn(async () => ({ bytes: 1, coveredThrough: INDEX_ZERO }));
   save.mockRejectedValueOnce(new Error('No space left'));
-  const read = async (index: number) => new Uint8Array(index === APPLIED_INDEX ? 1 : 0);
-  const { snapshotter, logger } = createSnapshotter(core, { save, read });
+  const exists = async (index: number) => index === APPLIED_INDEX;
+  const { snapshotter, logger } = createSnapshotter(core, { save, exists });
 
   await snapshotter.checkFile();
   await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledTimes(2));
@@ -80,20 +81,33 @@ it('replaces a missing snapshot once, even before the core knows of the new one'
   expect(save).toHaveBeenCalledTimes(2);
 });
 
-const readNothing = async () => new Uint8Array(0);
+const isNeverFound = async () => false;
 
 it.each([
-  { title: 'it is still being installed', index: 10, read: readNothing },
-  { title: 'the machine cannot save one', index: 7, read: readNothing, canSnapshot: false },
-  { title: 'it cannot be opened', index: 7, read: () => Promise.reject(new Error('EMFILE')) },
-  { title: 'a newer one has just replaced it', index: 7, read: readNothing, nextIndex: 8 },
-])('does not report a snapshot as missing if $title', async ({ index, read, canSnapshot, nextIndex }) => {
+  { title: 'it is still being installed', index: 10, exists: isNeverFound },
+  { title: 'the machine cannot save one', index: 7, exists: isNeverFound, canSnapshot: false },
+  { title: 'its directory cannot be listed', index: 7, exists: () => Promise.reject(new Error('EMFILE')) },
+  { title: 'a newer one has just replaced it', index: 7, exists: isNeverFound, nextIndex: 8 },
+])('does not report a snapshot as missing if $title', async ({ index, exists, canSnapshot, nextIndex }) => {
   const core = setSnapshot(restoredCore({ size: 3, entries: 10 }), index);
-  const { snapshotter, logger } = createSnapshotter(core, { read }, canSnapshot);
+  const { snapshotter, logger } = createSnapshotter(core, { exists }, canSnapshot);
 
   const check = snapshotter.checkFile();
   setSnapshot(core, nextIndex ?? index);
   await check;
+
+  expect(logger.warn).not.toHaveBeenCalled();
+});
+
+it('does not report a snapshot as missing during a save, which may have just deleted it', async () => {
+  const core = setSnapshot(restoredCore({ size: 3, entries: 10 }), 7);
+  const save = vi.fn<SnapshotStore['save']>(() => new Promise(() => {}));
+  const { snapshotter, logger, applier } = createSnapshotter(core, { exists: isNeverFound, save });
+  applier.appliedBytes = 100;
+  snapshotter.takeIfDue();
+  expect(save).toHaveBeenCalledOnce();
+
+  await snapshotter.checkFile();
 
   expect(logger.warn).not.toHaveBeenCalled();
 });
