@@ -11,8 +11,7 @@ export class ClusterStart extends BaseCommand {
   static override summary = 'Start stopped nodes in a local cluster.';
 
   static override description =
-    prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips nodes
-that are already running. Nodes that were removed from the cluster are skipped too, but naming one is an error.`;
+    prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips running and removed nodes, but naming a removed node is an error.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2 node3'];
 

@@ -40,8 +40,8 @@ export class LogDiff extends LogCommand {
     prose`Shows where the logs diverge, what each contains after that point, which one is newest, and the last index
 known to be committed. For raft's own logs, the commit index is in the data directory, not in the log files. Consul,
 Nomad and Vault do not record it. The exit code is 65 if the logs conflict (they have different committed entries, or
-different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if intact files leave
-nothing to compare, as with two older segments that do not overlap. With --alone, it is 65 if the member's files are too
+different entries with the same index and term), or if damage leaves nothing to compare. It is 3 if the files are intact but
+not comparable, such as older segments that do not overlap. With --alone, it is 65 if the member's files are too
 damaged to use as they are, even if the output shows how to rescue them. It is 78 for data from different clusters.
 Safe to run on live nodes.
 

@@ -15,8 +15,8 @@ export class LogDump extends LogCommand {
     prose`Each entry has the fields offset, index, term, size, kind, command and text, plus checksum if the log format
 has checksums. "command" is base64. In raft's own logs, "text" is null if the entry has no text (a no-op, for example)
 or is not UTF-8; for other systems, it describes the command. Index and term are strings.
-Entries with a timestamp also have "time", from the leader's clock. Entries of kind "session" also have
-session, sequence and clientCommand, which is the command without its session header, in base64.
+Some entries also have time (from the leader's clock), caller or configuration. Those of kind "session" have session,
+sequence and clientCommand, which is the command without its session header, in base64.
 
 Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. If you
 pass a data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live

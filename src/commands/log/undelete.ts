@@ -24,7 +24,7 @@ export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
 
   static override description =
-    prose`LOG is an etcd data directory or backup. In a terminal, it defaults to the installed etcd.
+    prose`LOG is a single etcd data directory or backup. In a terminal, it defaults to the installed etcd.
 
 Finds deletions in the log, the database's old revisions, and any backups. Transient Kubernetes objects, such
 as Events and Leases, are always omitted. Objects that controllers recreate are omitted unless you name them. With

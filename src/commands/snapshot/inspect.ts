@@ -13,7 +13,7 @@ export class SnapshotInspect extends BaseCommand {
   static override summary = 'Verify a snapshot and summarize its contents.';
 
   static override description =
-    'Prints its index, time, members and state machine, and the size of each key prefix. The exit code is 65 if the file is damaged.';
+    'Prints its index, time and members, and either the size of each key prefix or the name of its state machine. The exit code is 65 if the file is damaged.';
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 

@@ -48,7 +48,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       parse: async (text) => requireNodeId(text),
     })(),
     host: Flags.custom<readonly string[]>({
-      description: 'With --node: its host names and addresses, for clients that check them, such as curl.',
+      description: 'With --node: host names and addresses, for clients that check them, such as curl.',
       helpValue: 'HOST[,HOST]',
       dependsOn: ['node'],
       parse: async (text) => parseHosts(text),
