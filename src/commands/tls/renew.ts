@@ -14,7 +14,7 @@ export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates in a certificate authority (CA) directory.';
 
   static override description =
-    prose`Gives each certificate from raft tls issue a new key and expiry date. Copy the new files over the old ones on
+    prose`Gives each certificate in the directory a new key and expiry date. Copy the new files over the old ones on
 each host. To replace the CA too, follow the steps in docs/guides/tls.md: distribute the files from --new-ca
 before you use --forget-old-ca.`;
 
