@@ -62,7 +62,7 @@ foreground.`;
     server: {
       ...serverFlags.server,
       description:
-        'With --data-dir: addresses of other members. Default: the initial members recorded in the directory, or else $RAFT_SERVER.',
+        'With --data-dir: addresses of other members. Default: $RAFT_SERVER. If the directory records the initial members, they take precedence over that variable.',
     },
     tls: { ...serverFlags.tls, description: "With --data-dir: TLS client certificate. Default: the node's own." },
   };
