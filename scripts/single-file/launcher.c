@@ -1,7 +1,6 @@
 /*
- * The beginning of the single file. It unpacks Node, the libraries of Node and the program into a directory, unless they are
- * there already, and runs them. It is linked statically, and the file also has the loader that Node needs: the machine
- * needs nothing but a kernel.
+ * The executable's launcher. It unpacks Node, its libraries and the program into a directory, unless they are already
+ * there, and runs them. It is linked statically and bundles Node's dynamic loader, so the host needs only a kernel.
  */
 #include <errno.h>
 #include <fcntl.h>
