@@ -264,7 +264,7 @@ function createDamagedLogError(location: LogLocation, index: bigint, reason: str
   const beyondIndexText = index === 1n ? '' : ` beyond index ${index - 1n}`;
   return new RaftError('damaged', `${location.path} cannot be replayed${beyondIndexText}: ${reason}.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
+      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
       `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
     ],
   });

@@ -116,7 +116,7 @@ function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint,
       : `is only valid up to index ${lastValidIndex}`;
   return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
+      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
       `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
     ],
   });

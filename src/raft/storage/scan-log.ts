@@ -81,7 +81,7 @@ function describeMissingPrefix(directory: string, firstIndex: LogIndex): string 
 export function createDamagedLogError(directory: string, message: string): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
+      `raft log verify ${quoteShellArg(directory)}   # lists the damage`,
       `raft log inspect ${quoteShellArg(directory)}   # shows the entries around it`,
       `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
       `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies the log from the other nodes`,

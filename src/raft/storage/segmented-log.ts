@@ -268,7 +268,7 @@ function createDamagedWhileRunningError(directory: string, path: string, offset:
   const message = `${directory}/${path} is damaged at offset ${offset}. It was intact when the node started.`;
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
+      `raft log verify ${quoteShellArg(directory)}   # lists the damage`,
       `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
       'Check the disk (dmesg | tail), then restore this node from the others.',
     ],
