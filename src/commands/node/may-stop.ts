@@ -63,7 +63,7 @@ store.`;
     const reservationNote =
       flags.reserve === undefined
         ? ''
-        : ` It is reserved for ${formatDuration(flags.reserve)}, or until it has restarted.`;
+        : ` The node is reserved for ${formatDuration(flags.reserve)}, or until it has restarted.`;
     this.printResult(permit, () =>
       escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`),
     );
