@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
-import { stopNodes } from '../../operate/local/stop-nodes.ts';
+import { requireNoDisplacedNodes, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterDown extends BaseCommand {
   static override summary = 'Stop all nodes in a local cluster and keep their data.';
@@ -17,6 +17,7 @@ export class ClusterDown extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterDown);
     const cluster = await requireCluster(flags.dir);
+    await requireNoDisplacedNodes(cluster.nodes);
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(status, () =>

@@ -4,7 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
-import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
+import { requireNoDisplacedNodes, STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterStop extends BaseCommand {
   static override summary = 'Stop nodes in a local cluster cleanly.';
@@ -22,6 +22,7 @@ export class ClusterStop extends BaseCommand {
     const { argv, flags } = await this.parse(ClusterStop);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
+    await requireNoDisplacedNodes(nodes);
     await stopNodes(nodes, { command: 'raft cluster stop' });
     const status = await readLocalClusterStatus(cluster, nodes);
     this.printResult(status, () => renderClusterTable(status));

@@ -2,14 +2,15 @@
 // started it.
 
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, realpath } from 'node:fs/promises';
+import { isAbsolute } from 'node:path';
 import { promisify } from 'node:util';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { type LockDetails, readLock } from '../../raft/storage/lock.ts';
+import { type LockDetails, readLock, readLockFile } from '../../raft/storage/lock.ts';
 import { isRunning } from '../../raft/storage/lock-holder.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { pollUntil } from './poll-until.ts';
@@ -52,6 +53,21 @@ export async function findNodeProcess(node: ClusterNode, lookup = createHostProc
   if (runState === 'gone') return { state: 'stopped' };
   const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
   return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
+}
+
+/**
+ * Returns the pid of a node that kept running when its data directory was replaced with a copy. A copied lock is
+ * ignored, so `findNodeProcess` reports such a node as stopped. Needs /proc, and a node launched by `raft cluster`.
+ */
+export async function findDisplacedPid({ dataDir }: ClusterNode): Promise<number | undefined> {
+  const holder = await readLockFile(dataDir);
+  if (holder === undefined || !isRunning(holder, createSystemProcessTable())) return undefined;
+  if ((await readLock(dataDir)) !== undefined) return undefined;
+  // In a copy at another path, the holder is the original's node, which is not displaced.
+  const flag = '--data-dir=';
+  const launchedDir = (await readCommandLine(holder.pid)).find((arg) => arg.startsWith(flag))?.slice(flag.length);
+  if (launchedDir === undefined || !isAbsolute(launchedDir)) return undefined;
+  return (await realpath(launchedDir).catch(() => undefined)) === (await realpath(dataDir)) ? holder.pid : undefined;
 }
 
 /** Returns the nodes that have a process, even a paused one. */
@@ -126,10 +142,15 @@ function sendSignal(pid: number, signal: NodeSignal): boolean {
 export async function readProgramArgs(node: ClusterNode): Promise<readonly string[] | undefined> {
   const nodeProcess = await findNodeProcess(node);
   if (nodeProcess.state === 'stopped') return undefined;
-  const text = await readFile(`/proc/${nodeProcess.identity.pid}/cmdline`, 'utf8').catch(() => '');
-  const [, ...args] = text.split('\0');
+  const [, ...args] = await readCommandLine(nodeProcess.identity.pid);
   const subcommandPosition = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
   return subcommandPosition > 0 ? args.slice(0, subcommandPosition) : undefined;
+}
+
+/** Empty if the process is not found, or if the system has no /proc. */
+async function readCommandLine(pid: number): Promise<readonly string[]> {
+  const text = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => undefined);
+  return text?.split('\0') ?? [];
 }
 
 /** A zombie counts as `gone`. Undefined if the process is not found, or the system does not report its state. */

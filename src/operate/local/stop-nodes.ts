@@ -1,6 +1,12 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { findNodeProcess, type ProcessLookup, signalNode, waitForProcessExit } from './node-process.ts';
+import {
+  findDisplacedPid,
+  findNodeProcess,
+  type ProcessLookup,
+  signalNode,
+  waitForProcessExit,
+} from './node-process.ts';
 import { recordStop } from './stop-record.ts';
 
 export type StopResult =
@@ -21,6 +27,24 @@ export interface StopOptions {
 export const STOP_GRACE_MS = 8_000;
 
 const KILL_WAIT_MS = 5_000;
+
+/** Refuses if `stopNodes` would miss a running node. Only the user can tell whether its state may be discarded. */
+export async function requireNoDisplacedNodes(nodes: readonly ClusterNode[]): Promise<void> {
+  for (const node of nodes) {
+    const pid = await findDisplacedPid(node);
+    if (pid === undefined) continue;
+    throw new RaftError(
+      'already-running',
+      `No node was stopped: the data directory of ${node.name} was replaced while it was running. The node may hold the only copy of recent writes.`,
+      {
+        suggestions: [
+          "raft snapshot save FILE   # saves the cluster's state",
+          `kill ${pid}   # stops ${node.name}; then repeat this command`,
+        ],
+      },
+    );
+  }
+}
 
 /** Stops nodes in parallel, even if another process started them. If one fails to stop, still waits for the rest. */
 export async function stopNodes(
