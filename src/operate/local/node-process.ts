@@ -10,7 +10,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { type LockDetails, readLock, readLockFile } from '../../raft/storage/lock.ts';
+import { type LockDetails, readCopiedLock, readLock } from '../../raft/storage/lock.ts';
 import { isRunning } from '../../raft/storage/lock-holder.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { pollUntil } from './poll-until.ts';
@@ -60,9 +60,8 @@ export async function findNodeProcess(node: ClusterNode, lookup = createHostProc
  * ignored, so `findNodeProcess` reports such a node as stopped. Needs /proc, and a node launched by `raft cluster`.
  */
 export async function findDisplacedPid({ dataDir }: ClusterNode): Promise<number | undefined> {
-  const holder = await readLockFile(dataDir);
+  const holder = await readCopiedLock(dataDir);
   if (holder === undefined || !isRunning(holder, createSystemProcessTable())) return undefined;
-  if ((await readLock(dataDir)) !== undefined) return undefined;
   // In a copy at another path, the holder is the original's node, which is not displaced.
   const flag = '--data-dir=';
   const launchedDir = (await readCommandLine(holder.pid)).find((arg) => arg.startsWith(flag))?.slice(flag.length);

@@ -28,22 +28,26 @@ export const STOP_GRACE_MS = 8_000;
 
 const KILL_WAIT_MS = 5_000;
 
-/** Refuses if `stopNodes` would miss a running node. Only the user can tell whether its state may be discarded. */
+/** Refuses if `stopNodes` would miss a running node. Stopping it could discard the only copy of recent writes. */
 export async function requireNoDisplacedNodes(nodes: readonly ClusterNode[]): Promise<void> {
-  for (const node of nodes) {
-    const pid = await findDisplacedPid(node);
-    if (pid === undefined) continue;
-    throw new RaftError(
-      'already-running',
-      `No node was stopped: the data directory of ${node.name} was replaced while it was running. The node may hold the only copy of recent writes.`,
-      {
-        suggestions: [
-          "raft snapshot save FILE   # saves the cluster's state",
-          `kill ${pid}   # stops ${node.name}; then repeat this command`,
-        ],
-      },
-    );
-  }
+  const pids = await Promise.all(nodes.map((node) => findDisplacedPid(node)));
+  const names = nodes.filter((_, position) => pids[position] !== undefined).map(({ name }) => name);
+  if (names.length === 0) return;
+  const pidList = pids.filter((pid) => pid !== undefined).join(' ');
+  throw new RaftError(
+    'already-running',
+    `No node was stopped. A data directory was replaced while its node was running (${names.join(', ')}), so a restart can lose acknowledged writes.`,
+    {
+      suggestions: [
+        'To keep every write, stop the clients and rebuild the cluster from a snapshot:',
+        `kill -CONT ${pidList}   # in case a node is paused`,
+        'raft snapshot save FILE   # must succeed before the next step',
+        `kill -9 ${pidList}`,
+        'raft cluster down',
+        'Move the outdated cluster directory aside, then run: raft cluster up --restore FILE',
+      ],
+    },
+  );
 }
 
 /** Stops nodes in parallel, even if another process started them. If one fails to stop, still waits for the rest. */

@@ -64,17 +64,21 @@ export async function acquireLock(directory: string, processes: ProcessTable, de
   );
 }
 
-/** Reads a lock file, even one that was copied from another directory. Undefined if it is missing or invalid. */
-export async function readLockFile(directory: string): Promise<LockContent | undefined> {
-  return parseLock(await readIfExists(join(directory, LOCK_FILE)));
-}
-
 /** Reads a lock, even if its holder is dead. Undefined if it is missing, invalid, or copied from another directory. */
 export async function readLock(directory: string): Promise<LockContent | undefined> {
-  const content = await readLockFile(directory);
-  if (content === undefined) return undefined;
+  const content = parseLock(await readIfExists(join(directory, LOCK_FILE)));
+  return content === undefined || (await isCopied(content, directory)) ? undefined : content;
+}
+
+/** Reads a lock only if it was copied from another directory. */
+export async function readCopiedLock(directory: string): Promise<LockContent | undefined> {
+  const content = parseLock(await readIfExists(join(directory, LOCK_FILE)));
+  return content !== undefined && (await isCopied(content, directory)) ? content : undefined;
+}
+
+async function isCopied(content: LockContent, directory: string): Promise<boolean> {
   const { dev, ino } = await readInode(directory);
-  return content.dev === dev && content.ino === ino ? content : undefined;
+  return content.dev !== dev || content.ino !== ino;
 }
 
 /**

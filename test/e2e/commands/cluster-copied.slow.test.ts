@@ -10,11 +10,12 @@ function copyDirectory(from: string, to: string): Promise<void> {
 }
 
 describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
-  it('makes down and stop refuse if it has replaced the original, until the node is killed', async () => {
+  it('makes down and stop refuse if it has replaced the original, with advice that keeps later writes', async () => {
     await using cluster = await TestCluster.up(1);
+    await using restored = await TestCluster.create();
     const { dataDir } = await cluster.node('node1');
     const pid = requirePresent((await cluster.pids())[0], 'the pid of node1');
-    const alias = `${cluster.dir}.link`;
+    const [alias, snapshot] = [`${cluster.dir}.link`, `${cluster.dir}.snapshot`];
     await symlink(cluster.dir, alias);
     // A running node would exit if it checked its lock between the two renames.
     await cluster.do('cluster pause node1');
@@ -23,17 +24,21 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
       await rename(dataDir, `${dataDir}.old`);
       await rename(`${dataDir}.copy`, dataDir);
       process.kill(pid, 'SIGCONT');
+      await cluster.put({ written: 'after the swap' });
 
-      const refusal = { code: 73, stderr: expect.stringContaining(`kill ${pid} `) };
+      const advice = new RegExp(`snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.*--restore FILE `, 's');
+      const refusal = { code: 73, stderr: expect.stringMatching(advice) };
       expect(await cluster.run('cluster', 'down')).toMatchObject(refusal);
       expect(await raft(['cluster', 'stop', 'node1', '--dir', alias])).toMatchObject(refusal);
-      expect(areGone([pid])).toBe(false);
+      await cluster.do(`snapshot save ${snapshot}`);
     } finally {
       if (!areGone([pid])) process.kill(pid, 'SIGKILL');
     }
     await eventually('node1 has exited', async () => areGone([pid]));
-
     await cluster.do('cluster down');
+    await restored.do(`cluster up -n 1 --restore ${snapshot} --base-port 0 --detach`);
+
+    expect(await restored.get('written')).toBe('after the swap');
   });
 
   it('can be taken down at another path without affecting the original', async () => {
