@@ -26,7 +26,7 @@ export const pointInTimeFlags = {
   index: integerFlag({
     min: 1,
     max: INDEX_MAX,
-    description: 'With a backup: use the state at this index.',
+    description: 'Same as --at INDEX.',
     helpValue: 'INDEX',
     exclusive: ['at'],
   }),

@@ -29,7 +29,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
 
   static override flags = {
     ...transactionFlags,
-    ttl: leaseTtlFlag({ description: 'Give this TTL to every key that the transaction sets.' }),
+    ttl: leaseTtlFlag({ description: 'The TTL for every key that the transaction sets.' }),
     ...requestFlags,
   };
 

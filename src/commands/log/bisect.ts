@@ -35,10 +35,10 @@ export class LogBisect extends LogCommand {
 the first entry that changes it from false to true. The exit code is 3 if there is no such entry. Safe to run on a live
 node.
 
-The condition is written in the Common Expression Language (CEL). Its variables are "state" (a map of keys to values)
-and the entry's "index", "term", "kind", "op", "key" and "value". If the result depends on the value of a missing key,
-the condition is false. With --machine FILE, "state" is your machine's state, and "text" replaces "key" and "value". The
-machine must be built with defineMachine.`;
+The Common Expression Language (CEL) variables are "state" (a map of keys to values) and the entry's "index", "term",
+"kind", "op", "key" and "value". If the result depends on the value of a missing key, the condition is false. With
+--machine FILE, "state" is your machine's state, and "text" replaces "key" and "value". The machine must be built with
+defineMachine.`;
 
   static override examples = [
     `<%= config.bin %> <%= command.id %> node1 --when 'state["greeting"] == "hello"'`,

@@ -75,7 +75,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   static override flags = {
     entries: Flags.boolean({ description: 'Show every entry from the first difference onward.' }),
     keys: Flags.boolean({ description: 'Compare the keys of two states instead.', exclusive: ['entries', 'alone'] }),
-    alone: Flags.boolean({ description: 'Show how to recover the cluster from the data of a single member.' }),
+    alone: Flags.boolean({ description: "Show how to recover the cluster from a single member's data." }),
     prefix: Flags.string({
       description: 'Compare only keys with this prefix.',
       helpValue: 'PREFIX',

@@ -5,7 +5,7 @@ import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { getReadablePath, logArgument } from '../../cli/log/find-log.ts';
+import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
   createForeignDataError,
@@ -36,7 +36,7 @@ export class LogState extends LogCommand {
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. For etcd, earlier states also come from its
 database and from --backup, and the exit code is 78 if the requested state cannot be determined. Nomad variables are
-named PATH or NAMESPACE/PATH. LOG can also be a Consul, Nomad or Vault backup. Safe to run on a live node.
+named PATH or NAMESPACE/PATH. Safe to run on a live node.
 
 --json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to
 be committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects".
@@ -55,7 +55,7 @@ defineMachine.`;
 
   static override usage = 'log state [LOG] [--at INDEX|TIME | --revision N] [--prefix PREFIX | --value KEY]';
 
-  static override args = logArgument;
+  static override args = defineLogArgument("Another system's database or backup");
 
   static override flags = {
     at: createIndexOrTimeFlag('Show the state after this index or at this time. Default: after the last entry.'),

@@ -27,7 +27,7 @@ export class RecoverApply extends BaseCommand {
     prose`Use this only if the cluster has permanently lost its quorum, and run raft recover plan first to see what
 would be lost. The node with the best log becomes the only member of a new cluster, and keeps its entire log. In a local
 cluster, run raft cluster down first and raft cluster start afterwards; the other nodes then rejoin and copy the data.
-All old data is kept in subdirectories. Nodes of the old cluster are rejected if they come back.`;
+All old data is kept in subdirectories. Nodes from the old cluster are rejected if they return.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
