@@ -50,7 +50,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
   const notListening = others.filter((node) => !hasProbeFailure(node, 'stopped', ...NO_RESPONSE_FAILURES));
   const resume = {
     localClusterArgs: `cluster resume ${formatNodeArguments(paused)}`,
-    fallbackText: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
+    fallbackText: `kill -CONT PID   # on ${formatNodeNames(paused)}`,
   };
   const start = {
     localClusterArgs: `cluster start ${formatNodeArguments(stopped)}`,
@@ -61,7 +61,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
     ...(stopped.length === 0 ? [] : [start]),
     ...(notListening.length === 0 ? [] : [formatRestartAdvice(notListening)]),
     ...suggestForFailure(others, ['silent'], (names) => [
-      `On the machine of ${names}, check whether the process is paused, short of CPU, or blocked on disk I/O.`,
+      `On ${names}, check whether the process is paused, short of CPU, or blocked on disk I/O.`,
     ]),
     ...suggestNetworkChecks(others),
     ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),

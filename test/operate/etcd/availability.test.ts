@@ -245,7 +245,7 @@ describe('members without a leader', () => {
   it('may wait for their disks if they still name one', () => {
     const answers = NAMES.map((name) => runs(name, name === 'm1' ? null : 'm1', NAMES, { hears: [] }));
     expect(tolerated(...answers)).toEqual([0, expect.stringContaining('do not show why')]);
-    expect(advice(...answers)).toContain('on the machine of m2 and m3: is the disk hung?');
+    expect(advice(...answers)).toContain('on m2 and m3: is the disk hung?');
   });
 });
 

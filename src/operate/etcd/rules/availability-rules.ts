@@ -105,7 +105,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation, context) => {
     ? `Writes are not possible: ${reason}.`
     : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
   const suggestions = [
-    ...(isOutageCertain ? [] : ['Run this command on the machine of a member that does not answer here.']),
+    ...(isOutageCertain ? [] : ['Run this command on a member that does not answer here.']),
     ...suggestMemberRestarts(missing, context),
     ...suggestUpgradeCrashFix(observation),
     ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
@@ -172,7 +172,7 @@ function suggestMemberRestarts(
   const missing = members.filter((member) => !diagnosed.has(member));
   return [
     ...suggestForFailure(missing, ['silent'], (names) => [
-      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on the machine of ${names}: if STAT shows T, resume it with kill -CONT PID; otherwise check its log`,
+      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on ${names}: if STAT shows T, resume it with kill -CONT PID; otherwise check its log`,
     ]),
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
@@ -194,7 +194,7 @@ export const findPartitionedMembers: EtcdRule = (observation, { diagnosed }) => 
   );
   if (partitioned.length === 0) return [];
   const [is, does, it] = partitioned.length === 1 ? ['is', 'does', 'it'] : ['are', 'do', 'them'];
-  const diskSuggestion = `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a hung disk has the same symptoms`;
+  const diskSuggestion = `iostat -x 1   # on ${formatNodeNames(partitioned)}: a hung disk has the same symptoms`;
   const isUnheardByPeers = partitioned.every(({ isConnected }) => isConnected === false);
   // If its peers do not hear from a member, it may still follow the leader: perhaps only its responses are lost.
   const message = isUnheardByPeers
@@ -260,7 +260,7 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const message = 'No leader, although enough members are running. Their responses do not show why.';
   const suggestions = [
     'Check again in a few seconds: an election may be in progress. If there is still no leader:',
-    `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: is the disk hung?`,
+    `iostat -x 1   # on ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: is the disk hung?`,
     ...peerTests,
   ];
   return [{ code: 'no-leader', nodes: [], message, suggestions }];
@@ -281,7 +281,7 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ' (take CA, CERT and KEY from its --peer-* flags)']
     : ['', ''];
   return [
-    `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,
+    `curl -m 2 ${tlsFlags}${url}/version   # on ${from.name}${filesNote}: does ${to.name} answer?`,
     `If it does, the log of ${from.name} shows why they cannot connect, such as an expired certificate.`,
   ];
 }

@@ -53,7 +53,7 @@ export const findSlowEtcdDisks: EtcdRule = ({ running, leader }, { etcdctl }) =>
       isLeader && transferTarget !== undefined
         ? [`${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}`]
         : [];
-    const diskSuggestion = `iostat -x 1   # on the machine of ${member.name}`;
+    const diskSuggestion = `iostat -x 1   # on ${member.name}`;
     return [{ code: 'slow-disk', nodes: [member], message, suggestions: [...moveLeaderSuggestions, diskSuggestion] }];
   });
 };
@@ -82,7 +82,7 @@ export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { diagnosed }
     if (minRoundTripMs < SLOW_LINK_MS) return [];
     const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a round trip takes more than ${Math.round(minRoundTripMs)} ms.`;
     const [url = member.url] = member.peerUrls;
-    const suggestion = `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}`;
+    const suggestion = `ping -c 5 ${new URL(url).hostname}   # on ${leader.name}`;
     return [{ code: 'slow-network', nodes: [member], message, suggestions: [suggestion] }];
   });
 };

@@ -127,7 +127,7 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   if (responder === undefined || node.id === null) return [];
   // The responder has a different address of its own, so the hostname of `node` may resolve to the wrong host.
   if (responder.url !== node.url)
-    return [`getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?`];
+    return [`getent hosts ${new URL(node.url).hostname}   # is this ${node.name}'s host?`];
   return [`raft config remove ${node.id}   # if ${responder.name} has replaced it`];
 }
 
@@ -150,7 +150,7 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
     const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${assumedLeaderUrl} for the leader, not ${leaderUrl}.`;
     const suggestion = {
       localClusterArgs: `node rejoin ${node.name}`,
-      fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${node.name}, once it is stopped`,
+      fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on ${node.name}, once it is stopped`,
     };
     return [{ code: 'wrong-address', nodes: [node], message, suggestions: [suggestion] }];
   });
@@ -194,7 +194,7 @@ function suggestCertificateFix(
   cause: DenialCause | undefined,
   suspectRejecterName: string | undefined,
 ): Suggestion {
-  if (cause === 'server-without-tls') return `Restart it with --tls FILE, on the machine of ${node.name}.`;
+  if (cause === 'server-without-tls') return `Restart ${node.name} with --tls FILE.`;
   if (cause === 'client-without-tls')
     return `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`;
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))

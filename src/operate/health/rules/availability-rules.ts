@@ -142,7 +142,7 @@ export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: rea
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
-  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: does it answer within a second?`;
+  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on ${from?.name}: does it answer within a second?`;
 }
 
 /** Reports a membership change (§6) that is waiting for unresponsive nodes. */
@@ -199,7 +199,7 @@ export function findPartitionedFollowers(
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
   const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'is' : 'are'} running, but ${formatNodeNames(leaderNodes)}, the leader, gets no response from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const dnsSuggestion = `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`;
+  const dnsSuggestion = `getent hosts ${host}   # on ${formatNodeNames(leaderNodes)}`;
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
   // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
   const isLeaderReachable = cutOff.every((node) =>
@@ -300,7 +300,7 @@ export function findUnresponsiveLeader(
     'It is unknown whether clients can write; existing connections to it may still work.';
   const checkSuggestion =
     node.state === 'silent'
-      ? `Check the machine of ${node.name}: the node may have reached its open file limit (ulimit -n), or be overloaded.`
+      ? `Check ${node.name}'s host: the node may have reached its open file limit (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other));
   const suggestions = ['raft leader transfer', checkSuggestion];
@@ -330,7 +330,7 @@ export function findMajorityOutOfReach(
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
   const message = `${describeMissingNodes(unreachable)}. If they are running and can reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
-  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: is it running?`;
+  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on ${first?.name}: is it running?`;
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 

@@ -59,6 +59,5 @@ function describeMutualSkew(nodesWithClock: readonly NodeWithClock[]): string {
 }
 
 function suggestClockCheck(nodes: readonly ObservedNode[]): Suggestion {
-  const where = nodes.length === 1 ? 'the machine' : 'the machines';
-  return `timedatectl   # on ${where} of ${formatNodeNames(nodes)}: is the clock synchronized?`;
+  return `timedatectl   # on ${formatNodeNames(nodes)}: is the clock synchronized?`;
 }

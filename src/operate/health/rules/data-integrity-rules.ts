@@ -49,7 +49,7 @@ export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlyS
     const message = `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`;
     const suggestion = {
       localClusterArgs: `node rejoin ${node.name}`,
-      fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
+      fallbackText: `raft node rejoin --data-dir DIR   # on ${node.name}`,
     };
     return { code: 'node-outdated', nodes: [node], message, suggestions: [suggestion] };
   });
@@ -139,7 +139,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   };
   const rejoinSuggestion = {
     localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
-    fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${outlier?.name}; copies the log again`,
+    fallbackText: `raft node rejoin --data-dir DIR   # on ${outlier?.name}; copies the log again`,
   };
   const suggestions = hasSingleOutlier ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion];
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];

@@ -100,7 +100,7 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
   const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are being dropped.`;
   const suggestions = [
-    `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows latency and packet loss`,
+    `ping -c 20 ${new URL(to.url).hostname}   # on ${from.name}: shows latency and packet loss`,
     `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one at a time.`,
   ];
   // Without a leader, list no node: `findMissingLeader` reports nothing if an earlier finding lists a node.

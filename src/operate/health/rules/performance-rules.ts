@@ -44,7 +44,7 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
     const { failure } = node.report.stats.disk;
     if (failure === undefined) return [];
     const message = `The disk of ${node.name} refuses writes: ${failure}.`;
-    const suggestion = `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?`;
+    const suggestion = `dmesg | tail   # on ${node.name}: what happened to its disk?`;
     return [{ code: 'disk-fails', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -73,7 +73,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
-      `iostat -x 1   # on the machine of ${node.name}`,
+      `iostat -x 1   # on ${node.name}`,
       ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine`] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
@@ -112,7 +112,7 @@ export function findCpuStarvation(
     const message = wasPaused
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
-    const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`;
+    const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on ${node.name}`;
     return { code: 'starved', nodes: [node], message, suggestions: [suggestion], delayMs: loopDelayMs };
   });
 }
@@ -183,7 +183,7 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
     `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.`;
   const suggestion: Suggestion = {
     localClusterArgs: `log stats ${slowest.node.name}   # lists the largest commands`,
-    fallbackText: `raft log stats DIR   # on the machine of ${slowest.node.name}: lists the largest commands`,
+    fallbackText: `raft log stats DIR   # on ${slowest.node.name}: lists the largest commands`,
   };
   return [{ code: 'large-writes', nodes: affectedNodes, message, suggestions: [suggestion] }];
 }

@@ -62,7 +62,7 @@ function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: b
         : `${node.name} ${restartsText}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
     const logsSuggestion: Suggestion = {
       localClusterArgs: `cluster logs ${node.name}`,
-      fallbackText: `journalctl -u raft -n 50   # on the machine of ${node.name}`,
+      fallbackText: `journalctl -u raft -n 50   # on ${node.name}`,
     };
     return {
       code: 'node-restarts',

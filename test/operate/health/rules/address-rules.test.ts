@@ -374,7 +374,7 @@ describe('two processes with one id', () => {
 });
 
 it.each([
-  ['it does not use TLS: use http://', 'Restart it with --tls FILE, on the machine of node3.'],
+  ['it does not use TLS: use http://', 'Restart node3 with --tls FILE.'],
   ['This node requires TLS: use https://.', 'Restart node3 with --accept-plain, until all nodes and clients use TLS.'],
 ])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
   const answer: ProbeFailure = { type: 'forbidden', reason };
@@ -393,5 +393,5 @@ it('the code of a rejection decides the suggestion, whatever the message says', 
   const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
-  expect(problem?.suggestions).toEqual(['Restart it with --tls FILE, on the machine of node3.']);
+  expect(problem?.suggestions).toEqual(['Restart node3 with --tls FILE.']);
 });

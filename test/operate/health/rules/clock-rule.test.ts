@@ -30,7 +30,7 @@ describe('a clock that differs from those of a majority', () => {
         code: 'clock-differs',
         nodes: ['node2'],
         message: expect.stringMatching(/^The clock of node2 is 5 minutes ahead of those of the other nodes\. /),
-        suggestions: ['timedatectl   # on the machine of node2: is the clock synchronized?'],
+        suggestions: ['timedatectl   # on node2: is the clock synchronized?'],
       },
     ]);
     expect(problems({ aheadMs: -3_000 }, { aheadMs: 0 }, { aheadMs: 0 })[0]?.message).toMatch(

@@ -63,7 +63,7 @@ describe('two followers that do not reach each other', () => {
           message:
             'node2 and node3 cannot reach each other within a second. If node1, the leader, fails, the others may not be able to elect another one.',
           suggestions: [
-            'curl -m 2 http://node-3/raft/id   # on the machine of node2: does it answer within a second?',
+            'curl -m 2 http://node-3/raft/id   # on node2: does it answer within a second?',
             'Make sure that node2 can connect to node-3:7600, and node3 to node-2:7600: check firewalls, routes and packet loss.',
           ],
         },

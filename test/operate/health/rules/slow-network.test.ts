@@ -29,7 +29,7 @@ it('a long way asks for a longer election timeout', () => {
       message:
         'A round trip between node1 and node2 takes 64 ms, which is long for an election timeout of 250 ms: they are far apart, or packets are being dropped.',
       suggestions: [
-        'ping -c 20 node-2   # on the machine of node1: shows latency and packet loss',
+        'ping -c 20 node-2   # on node1: shows latency and packet loss',
         'If they are that far apart, start all nodes with --election-timeout-ms 700, one at a time.',
       ],
     },

@@ -30,7 +30,7 @@ describe('a majority that nobody who answers can see', () => {
           nodes: ['node1', 'node2'],
           message:
             'node1 and node2 do not answer: there is no connection to node-1 and node-2. If they are running and can reach each other, they accept writes without node3.',
-          suggestions: ['raft status --server http://node-1   # on the machine of node1: is it running?'],
+          suggestions: ['raft status --server http://node-1   # on node1: is it running?'],
         },
       ],
     });
