@@ -1,19 +1,18 @@
 import { existsSync } from 'node:fs';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { isTlsNode } from '../../operate/local/cluster-tls.ts';
 import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
-import { CLUSTER_DEFAULTS, type ClusterUpOptions, getNodePort } from '../../operate/local/prepare.ts';
+import { type ClusterUpOptions, formatInheritedFlags, getNodePort } from '../../operate/local/prepare.ts';
 
 /**
  * Describes the flags of `raft cluster up` that are ignored because the cluster already exists, and suggests commands
  * that have the intended effect. Returns undefined if the cluster matches the flags.
  */
 export function describeIgnoredFlags(
-  { dir, nodes, initialPeers, machine, machineFile }: Cluster,
+  cluster: Cluster,
   { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
 ): string | undefined {
+  const { dir, nodes, initialPeers } = cluster;
   // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
   const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
@@ -22,12 +21,11 @@ export function describeIgnoredFlags(
   const ignored = [...(hasOtherSize ? [`-n ${count}`] : []), ...(hasOtherPorts ? [`--base-port ${basePort}`] : [])];
   if (ignored.length === 0) return undefined;
   const suggestedPort = hasOtherPorts ? basePort : 0;
-  const inheritedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${quoteShellArg(machineFile ?? machine)}`}`;
   const existingSummary = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,
     ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
-    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${inheritedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
+    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${formatInheritedFlags(cluster)}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
   ].join('\n');
 }
 

@@ -17,7 +17,7 @@ export class ClusterDown extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterDown);
     const cluster = await requireCluster(flags.dir);
-    await requireNoDisplacedNodes(cluster.nodes);
+    await requireNoDisplacedNodes(cluster);
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(status, () =>

@@ -22,7 +22,7 @@ export class ClusterStop extends BaseCommand {
     const { argv, flags } = await this.parse(ClusterStop);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
-    await requireNoDisplacedNodes(nodes);
+    await requireNoDisplacedNodes(cluster, nodes);
     await stopNodes(nodes, { command: 'raft cluster stop' });
     const status = await readLocalClusterStatus(cluster, nodes);
     this.printResult(status, () => renderClusterTable(status));

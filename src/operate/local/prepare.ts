@@ -106,3 +106,9 @@ export function createPortInUseError(port: number, consequence: string, ...sugge
 export function getNodePort(node: Pick<ClusterNode, 'url'>): number {
   return Number(new URL(node.url).port);
 }
+
+/** Returns the `raft cluster up` flags that give a new cluster the same TLS setting and state machine as this one. */
+export function formatInheritedFlags({ nodes, machine, machineFile }: Cluster): string {
+  const machineFlag = machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${quoteShellArg(machineFile ?? machine)}`;
+  return `${nodes.some(isTlsNode) ? ' --tls' : ''}${machineFlag}`;
+}

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import type { ClusterNode } from './cluster-format.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
 import {
   findDisplacedPid,
   findNodeProcess,
@@ -7,6 +7,7 @@ import {
   signalNode,
   waitForProcessExit,
 } from './node-process.ts';
+import { formatInheritedFlags } from './prepare.ts';
 import { recordStop } from './stop-record.ts';
 
 export type StopResult =
@@ -29,7 +30,7 @@ export const STOP_GRACE_MS = 8_000;
 const KILL_WAIT_MS = 5_000;
 
 /** Refuses if `stopNodes` would miss a running node. Stopping it could discard the only copy of recent writes. */
-export async function requireNoDisplacedNodes(nodes: readonly ClusterNode[]): Promise<void> {
+export async function requireNoDisplacedNodes(cluster: Cluster, nodes = cluster.nodes): Promise<void> {
   const pids = await Promise.all(nodes.map((node) => findDisplacedPid(node)));
   const names = nodes.filter((_, position) => pids[position] !== undefined).map(({ name }) => name);
   if (names.length === 0) return;
@@ -43,8 +44,8 @@ export async function requireNoDisplacedNodes(nodes: readonly ClusterNode[]): Pr
         `kill -CONT ${pidList}   # in case a node is paused`,
         'raft snapshot save FILE   # must succeed before the next step',
         `kill -9 ${pidList}`,
-        'raft cluster down',
-        'Move the outdated cluster directory aside, then run: raft cluster up --restore FILE',
+        'raft cluster down   # do not start it again',
+        `Move the outdated cluster directory aside, then run: raft cluster up -n ${cluster.nodes.length} --restore FILE${formatInheritedFlags(cluster)}`,
       ],
     },
   );

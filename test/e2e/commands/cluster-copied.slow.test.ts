@@ -26,7 +26,10 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
       process.kill(pid, 'SIGCONT');
       await cluster.put({ written: 'after the swap' });
 
-      const advice = new RegExp(`snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.*--restore FILE `, 's');
+      const advice = new RegExp(
+        `snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.* -n 1 --restore FILE --dir `,
+        's',
+      );
       const refusal = { code: 73, stderr: expect.stringMatching(advice) };
       expect(await cluster.run('cluster', 'down')).toMatchObject(refusal);
       expect(await raft(['cluster', 'stop', 'node1', '--dir', alias])).toMatchObject(refusal);
