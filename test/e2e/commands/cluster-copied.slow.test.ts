@@ -11,8 +11,9 @@ function copyDirectory(from: string, to: string): Promise<void> {
 
 describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
   it('makes down and stop refuse if it has replaced the original, with advice that keeps later writes', async () => {
-    await using cluster = await TestCluster.up(1);
+    await using cluster = await TestCluster.create();
     await using restored = await TestCluster.create();
+    await cluster.do('cluster up -n 1 --tls --base-port 0 --detach');
     const { dataDir } = await cluster.node('node1');
     const pid = requirePresent((await cluster.pids())[0], 'the pid of node1');
     const [alias, snapshot] = [`${cluster.dir}.link`, `${cluster.dir}.snapshot`];
@@ -27,7 +28,7 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
       await cluster.put({ written: 'after the swap' });
 
       const advice = new RegExp(
-        `snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.* -n 1 --restore FILE --dir `,
+        `snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.* -n 1 --restore FILE --tls --dir `,
         's',
       );
       const refusal = { code: 73, stderr: expect.stringMatching(advice) };
@@ -39,7 +40,7 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
     }
     await eventually('node1 has exited', async () => areGone([pid]));
     await cluster.do('cluster down');
-    await restored.do(`cluster up -n 1 --restore ${snapshot} --base-port 0 --detach`);
+    await restored.do(`cluster up -n 1 --restore ${snapshot} --tls --base-port 0 --detach`);
 
     expect(await restored.get('written')).toBe('after the swap');
   });
