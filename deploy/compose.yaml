@@ -1,4 +1,4 @@
-# Three nodes on one machine, without TLS: for development. See docs/guides/deploy.md.
+# Three nodes on one host, without TLS: for development. See docs/guides/deploy.md.
 name: raft
 
 x-node: &node

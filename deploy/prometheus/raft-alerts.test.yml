@@ -202,7 +202,7 @@ tests:
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: [] }
 
-  - name: a member is removed and its machine switched off
+  - name: a member is removed and its host switched off
     interval: 5s
     input_series:
       - { series: 'up{job="kv", instance="a"}', values: 1x100 }

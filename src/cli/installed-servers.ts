@@ -1,4 +1,4 @@
-// Lets `raft status` and `raft log` work without arguments on a machine with etcd, Consul, Nomad or Vault.
+// Lets `raft status` and `raft log` work without arguments on a host with etcd, Consul, Nomad or Vault.
 
 import { findInstalledServers, type InstalledServer } from '../inspect/source/foreign/installed-servers.ts';
 import { RaftError } from '../lib/errors.ts';
@@ -15,7 +15,7 @@ export interface DiscoveryOptions {
 }
 
 /**
- * Returns the usable servers of this machine, but only to a person at a terminal. A script must not start to act on
+ * Returns the usable servers of this host, but only to a person at a terminal. A script must not start to act on
  * a server that it never named, so it gets `failure`, with the commands that name each one.
  */
 export function requireInstalledServers(options: DiscoveryOptions, root = '/'): readonly InstalledServer[] {
@@ -39,7 +39,7 @@ export function describeServer({ program, kind = 'service' }: InstalledServer): 
     rke2: ' of RKE2',
     openshift: ' of OpenShift',
   };
-  return `${program}${installer[kind]} on this machine`;
+  return `${program}${installer[kind]} on this host`;
 }
 
 export function formatVerifyCommand({ dataDirectory }: InstalledServer): string {

@@ -7,8 +7,8 @@ EXAMPLES
   raft log undelete /var/lib/etcd   # list what was deleted from etcd
 
 RUN A CLUSTER
-  cluster up|down|restart     Start, stop or restart a cluster on this machine
-  cluster add|remove          Add or remove a node on this machine
+  cluster up|down|restart     Start, stop or restart a cluster on this host
+  cluster add|remove          Add or remove a node on this host
   cluster start|stop|logs     Start or stop single nodes, or show their output
   node run                    Run one node, as on a production server
   member list|add|remove      Show or change the members (more: config --help)

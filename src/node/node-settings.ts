@@ -175,7 +175,7 @@ function findSelfUrlInPeers(
 /** Throws `usage` unless the address is loopback: without TLS, whoever can connect has full access to the data. */
 function requireLoopback({ host, port }: HostPort, format: SettingFormatter): void {
   if (isLoopback(host)) return;
-  throw createUsageError(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
+  throw createUsageError(`Other hosts can connect to ${host}:${port}, so the node needs a certificate.`, [
     `Add ${format('tls', 'FILE')}. To create certificates: raft tls init`,
     `Or add ${format('insecure')}, if you trust everyone on this network.`,
   ]);

@@ -86,7 +86,7 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
   return { servers: etcdUrls, localCluster: undefined, credentials: undefined, foreignPoller };
 }
 
-/** Finds the etcd of this machine, unless the user chose a cluster. `failure` is the error of `findAnyCluster`. */
+/** Finds the etcd of this host, unless the user chose a cluster. `failure` is the error of `findAnyCluster`. */
 export async function findInstalledEtcd(
   flags: EtcdFlags,
   failure: RaftError,

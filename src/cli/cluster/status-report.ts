@@ -4,7 +4,7 @@
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { mergeBusyMachines } from '../../operate/health/busy-machines.ts';
+import { mergeBusyHosts } from '../../operate/health/busy-hosts.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,
@@ -40,7 +40,7 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = mergeBusyMachines(overview).flatMap(renderProblem);
+  const problems = mergeBusyHosts(overview).flatMap(renderProblem);
   const notes = overview.system?.notes ?? [];
   const healings = overview.events
     .filter(({ type }) => type === 'healed')

@@ -17,7 +17,7 @@ interface LogRequest {
   readonly program?: InstalledServer['program'] | 'raft';
 }
 
-/** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this machine. */
+/** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this host. */
 export async function chooseLog(name: string | undefined, request: LogRequest): Promise<string> {
   if (name === undefined) warnIfInputIsIgnored(request);
   else if (!(await isOnlyCluster(name))) return name;
@@ -34,7 +34,7 @@ export async function listLogs(name: string | undefined, dir: string | undefined
   return (await findLocalCluster(name ?? dir))?.nodes.map(({ dataDir }) => dataDir) ?? [];
 }
 
-/** Like `listLogs`, but returns the servers on this machine if there is no local cluster. */
+/** Like `listLogs`, but returns the servers on this host if there is no local cluster. */
 export async function chooseLogs(name: string | undefined, request: LogRequest): Promise<readonly string[]> {
   if (name === undefined) warnIfInputIsIgnored(request);
   const logs = await listLogs(name, request.flags.dir);
@@ -65,7 +65,7 @@ export async function checkEachLog(
 
 export async function chooseInstalledLog(request: LogRequest, root = '/'): Promise<string> {
   const [log, ...others] = await findInstalledLogs(request, root);
-  if (log === undefined || others.length > 0) throw createUsageError('This machine has several logs. Name one.');
+  if (log === undefined || others.length > 0) throw createUsageError('This host has several logs. Name one.');
   return log;
 }
 

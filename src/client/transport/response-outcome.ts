@@ -216,10 +216,10 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   if (cause !== 'server-expired') return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
   const today = new Date().toISOString().slice(0, 10);
   return {
-    why: `${reason}, according to this machine's clock (${today})`,
+    why: `${reason}, according to this host's clock (${today})`,
     suggestions: [
       'If that date is wrong, set the clock. Otherwise:',
-      "raft tls renew   # then copy the node's new file to its machine",
+      "raft tls renew   # then copy the node's new file to its host",
     ],
   };
 }

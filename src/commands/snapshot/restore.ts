@@ -162,7 +162,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
         [
           `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
-          'Start each node on its machine:',
+          'Start each node on its host:',
           ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),
           ...(machineArgument === '' ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
         ].join('\n'),

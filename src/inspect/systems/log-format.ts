@@ -181,7 +181,7 @@ export interface StateFormat {
     clientFlags?: string,
     options?: PrefixOptions,
   ): ReadSteps<DatabaseDiskUsage | undefined>;
-  /** Returns the flags that the system's client needs on this machine. Paths are relative to the database's directory. */
+  /** Returns the flags that the system's client needs on this host. Paths are relative to the database's directory. */
   findClientFlags?(files: ServerFiles): Promise<string>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
   readKeys(needsValue: (key: string) => boolean, reread: RereadValue): ReadSteps<SavedReplay | undefined>;

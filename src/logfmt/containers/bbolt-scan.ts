@@ -16,7 +16,7 @@ import {
 
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
-/** The page size on most machines. */
+/** The page size on most hosts. */
 const USUAL_PAGE_SIZE = 4096;
 
 export interface FoundPage {

@@ -15,9 +15,9 @@ export function createListenError(error: NodeJS.ErrnoException, host: string, po
       });
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
-      return new RaftError('cannot-create', `${host} is not an address of this machine.`, {
+      return new RaftError('cannot-create', `${host} is not one of this host's addresses.`, {
         cause: error,
-        suggestions: ['Listen on 127.0.0.1, or on 0.0.0.0 for every address of this machine.'],
+        suggestions: ['Listen on 127.0.0.1, or on 0.0.0.0 for all addresses.'],
       });
     default:
       return new RaftError('cannot-create', `Cannot listen on ${address}: ${error.message}.`, { cause: error });

@@ -1,5 +1,5 @@
-// How to start, stop, replace and renew an etcd member in each kind of installation. A command for a member's machine
-// follows a sentence on the same line: pasted as it is on a healthy member's machine, the line does nothing.
+// How to start, stop, replace and renew an etcd member in each kind of installation. A command for a member's host
+// follows a sentence on the same line: pasted as it is on a healthy member's host, the line does nothing.
 
 import {
   getParkedPath,
@@ -70,7 +70,7 @@ export function getInstallationAdvice(kind: InstallationKind = 'service'): Insta
     start: `restart the static pod: ${moveOut} && sleep 20 && ${moveBack}`,
     renewCertificates: `run: ${renewCommands.join(' && ')}`,
     join: `give the manifest the --initial-cluster that member add prints and --initial-cluster-state=existing, then run: ${moveBack}`,
-    raiseQuota: `set a larger --quota-backend-bytes in ${manifest}, one machine at a time.`,
+    raiseQuota: `set a larger --quota-backend-bytes in ${manifest}, one host at a time.`,
   };
 }
 

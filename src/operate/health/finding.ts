@@ -70,7 +70,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
 
 export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly string[] {
   return [
-    ...suggestForFailure(nodes, ['unreachable'], (names) => [`Check the machine and the network of ${names}.`]),
+    ...suggestForFailure(nodes, ['unreachable'], (names) => [`Check the host and network of ${names}.`]),
     ...suggestForFailure(nodes, ['unresolved'], (names) => [`Check the address of ${names}.`]),
   ];
 }

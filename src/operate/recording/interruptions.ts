@@ -37,7 +37,7 @@ export function findWriteInterruptions(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
   const blindSpans = [...unreportedSpans, ...leaderless.filter((span) => isUnseenElection(span, overviews))];
-  // If the entire machine stalls, no poll sees it, and the leader keeps its term. Only its lane shows the pause.
+  // If the entire host stalls, no poll sees it, and the leader keeps its term. Only its lane shows the pause.
   const leaderPauses = lanes.flatMap(({ name, periods }) =>
     periods
       .filter((period) => period.phase === 'paused')

@@ -5,7 +5,7 @@
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { mergeBusyMachines } from '../health/busy-machines.ts';
+import { mergeBusyHosts } from '../health/busy-hosts.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
@@ -253,7 +253,7 @@ function omitPauseEchoes({ problems, nodes, events }: ClusterOverview): Pick<Clu
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly NarrativeEvent[] {
   const eventsByKey = new Map<string, NarrativeEvent & { readonly lastSeenAtMs: number }>();
   for (const overview of overviews)
-    for (const { code, nodes, message } of mergeBusyMachines(omitPauseEchoes(overview))) {
+    for (const { code, nodes, message } of mergeBusyHosts(omitPauseEchoes(overview))) {
       const { atMs } = overview;
       const key = `${code} ${nodes.join()}`;
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))

@@ -284,6 +284,6 @@ function createTooManyReadsError(): RaftError {
 
 function createApplyTimeoutError(index: LogIndex, timeoutPhrase: string): RaftError {
   return new RaftError('unreachable', `The entry at index ${index} was not applied ${timeoutPhrase}.`, {
-    suggestions: ['raft top   # shows which disk or machine is slow'],
+    suggestions: ['raft top   # shows which disk or host is slow'],
   });
 }

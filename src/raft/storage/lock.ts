@@ -249,7 +249,7 @@ async function throwIfHolderAlive(path: string, bytes: Buffer, context: LockCont
   if (liveness === 'dead' || (liveness === 'unknown' && !(await waitForHeartbeat(path, bytes)))) return;
   const isVisibleProcess = isRunning(holder, processes);
   const address = holder.url === undefined ? '' : ` at ${holder.url}`;
-  const locationPhrase = isVisibleProcess ? `as process ${holder.pid}` : 'in another container or on another machine';
+  const locationPhrase = isVisibleProcess ? `as process ${holder.pid}` : 'in another container or on another host';
   throw new RaftError(
     'already-running',
     `Node ${holder.id} is already running on ${directory}${address}, ${locationPhrase}.`,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { mergeBusyMachines } from '../../../src/operate/health/busy-machines.ts';
+import { mergeBusyHosts } from '../../../src/operate/health/busy-hosts.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import { latency, statsWith, threeNodes } from '../../operate/health/reports.ts';
 
@@ -18,7 +18,7 @@ function observeSlowNodesOn(hosts: readonly string[]) {
   return { ...overview, nodes: overview.nodes.map((node, i) => ({ ...node, url: `http://${hosts[i]}:${7600 + i}` })) };
 }
 
-it('reports a busy machine once, with the longest delay, and leaves the codes for JSON', () => {
+it('reports a busy host once, with the longest delay, and leaves the codes for JSON', () => {
   const overview = observeSlowNodesOn(['127.0.0.1', 'localhost', '[::1]']);
 
   const sentences = renderClusterStatus(overview)
@@ -26,14 +26,14 @@ it('reports a busy machine once, with the longest delay, and leaves the codes fo
     .filter((line) => /fsync|short of CPU/.test(line));
 
   expect(sentences).toEqual([
-    'node1, node2 and node3 share a busy machine (localhost). fsync on node2 takes 78 ms: its disk is slow.',
+    'node1, node2 and node3 share a busy host (localhost). fsync on node2 takes 78 ms: its disk is slow.',
   ]);
   expect(overview.problems.map(({ code }) => code)).toEqual(['slow-disk', 'slow-disk', 'starved']);
 });
 
 it('keeps the problems of different machines apart', () => {
   const listNodes = (hosts: readonly string[]) =>
-    mergeBusyMachines(observeSlowNodesOn(hosts)).map(({ nodes }) => nodes.join());
+    mergeBusyHosts(observeSlowNodesOn(hosts)).map(({ nodes }) => nodes.join());
 
   expect(listNodes(['a', 'b', 'c'])).toEqual(['node1', 'node2', 'node3']);
   expect(listNodes(['a', 'b', 'a'])).toEqual(['node1,node3', 'node2']);

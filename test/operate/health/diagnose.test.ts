@@ -51,7 +51,7 @@ describe('a node that does not answer', () => {
     ]);
   });
 
-  it('is started on its machine, if the cluster is not local', () => {
+  it('is started on its host, if the cluster is not local', () => {
     const [problem] = problems(threeNodes({ 3: null }), { isLocal: false });
 
     expect(problem?.suggestions).toEqual(['Start node3 again, or correct its address if it is running.']);
@@ -59,7 +59,7 @@ describe('a node that does not answer', () => {
 
   it.each([
     ['silent', / node3, check whether the process is paused, short of CPU/],
-    ['unreachable', /^Check the machine and the network of node3\.$/],
+    ['unreachable', /^Check the host and network of node3\.$/],
   ] as const)('is not restarted as long as it may run: %s', (type, next) => {
     const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: { type, reason: '' } });
 

@@ -156,7 +156,7 @@ describe('a lock', () => {
         expect(await readLiveLock(directory, otherContainer)).toMatchObject({ id: '1' });
       await expect(acquireLock(directory, otherContainer, { id: '1' })).rejects.toMatchObject({
         code: 'already-running',
-        message: `Node 1 is already running on ${directory}, in another container or on another machine.`,
+        message: `Node 1 is already running on ${directory}, in another container or on another host.`,
       });
     }
   });
@@ -229,7 +229,7 @@ describe('a lock', () => {
     const stopHeartbeat = startHeartbeat();
     await expect(acquireLock(directory, processes, { id: '1' })).rejects.toMatchObject({
       code: 'already-running',
-      message: expect.stringContaining('on another machine'),
+      message: expect.stringContaining('on another host'),
     });
     stopHeartbeat();
     expect(await readLiveLock(directory, processes)).toMatchObject({ id: '1' });

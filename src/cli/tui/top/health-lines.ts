@@ -3,7 +3,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
-import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
+import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,
@@ -75,7 +75,7 @@ export function fitProblems(
   overview: ClusterOverview,
   { columns, rows }: TerminalSize,
 ): { readonly lines: readonly Line[]; readonly moreHint: Line } {
-  const problems = mergeBusyMachines(overview);
+  const problems = mergeBusyHosts(overview);
   const all = renderAllProblems(problems, columns);
   if (all.length <= rows) return { lines: all, moreHint: [] };
   const brief = problems.map((problem, i) => ({

@@ -73,7 +73,7 @@ function renderOutage(
 function inferExitReason(output: readonly string[]): string {
   if (output.length === 0) return '';
   const reason = parseStopReason(output);
-  if (reason === undefined) return 'it exited without logging a reason: it was killed, or its machine went down';
+  if (reason === undefined) return 'it exited without logging a reason: it was killed, or its host went down';
   return `it was stopped: ${reason}`;
 }
 

@@ -1,7 +1,7 @@
 // The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
 
 import { assertNever } from '../../../lib/assert.ts';
-import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
+import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { KeyHelp } from '../screen/keys.ts';
@@ -34,7 +34,7 @@ export function buildCurrentPage(
       return { title: 'Help', ...buildHelpPage(entries, TOP_LEGEND, size) };
     }
     case 'problems': {
-      const problems = mergeBusyMachines(overview);
+      const problems = mergeBusyHosts(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
       return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
     }

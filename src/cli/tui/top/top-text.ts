@@ -2,7 +2,7 @@
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { mergeBusyMachines } from '../../../operate/health/busy-machines.ts';
+import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { type Line, line, toPlainText, wrapSpans, wrapToLines } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
@@ -24,7 +24,7 @@ export function formatTopText(overview: ClusterOverview, { columns }: { readonly
   const status = [...(system ? [line(system.title)] : []), ...wrapSpans(renderWriteStatus(overview), columns, ' ')];
   const sections = [
     [...addClock(status, overview, columns), line(describeLeader(overview))],
-    renderAllProblems(mergeBusyMachines(overview), columns),
+    renderAllProblems(mergeBusyHosts(overview), columns),
     change === '' ? [] : wrapToLines(change, columns),
     renderUpgradeStatus(overview, columns),
     renderNodeTable(nodes, overview, columns),

@@ -1,4 +1,4 @@
-// Finds the servers of etcd, Consul, Nomad and Vault that are installed on this machine, by the usual paths.
+// Finds the servers of etcd, Consul, Nomad and Vault that are installed on this host, by the usual paths.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,40 +34,39 @@ const ENVIRONMENT_FILES = ['/etc/default/etcd', '/etc/etcd/etcd.conf', '/etc/etc
 
 /** Looks below `root`. `wasDenied` is true if a file could not be read, so that servers may be missing. */
 export function findInstalledServers(root = '/') {
-  const machine = new MachineFiles(root);
+  const host = new HostFiles(root);
   const servers: InstalledServer[] = [];
   for (const installation of INSTALLATIONS) {
-    const etcd = findEtcd(installation, machine);
+    const etcd = findEtcd(installation, host);
     if (etcd === undefined) continue;
     servers.push(etcd);
     break;
   }
   for (const { program, dataDirectory, raft } of HASHICORP_SERVERS)
-    if (machine.has(join(dataDirectory, raft)))
-      servers.push({ program, dataDirectory: machine.resolve(dataDirectory) });
-  return { servers, wasDenied: machine.wasDenied };
+    if (host.has(join(dataDirectory, raft))) servers.push({ program, dataDirectory: host.resolve(dataDirectory) });
+  return { servers, wasDenied: host.wasDenied };
 }
 
-function findEtcd(installation: Installation, machine: MachineFiles): InstalledServer | undefined {
+function findEtcd(installation: Installation, host: HostFiles): InstalledServer | undefined {
   const { kind, tls } = installation;
   const manifest = [installation.manifest, installation.manifest && getParkedPath(installation.manifest)].find(
-    (path) => path !== undefined && machine.has(path),
+    (path) => path !== undefined && host.has(path),
   );
   if (installation.manifest !== undefined && manifest === undefined) return undefined;
-  const flags = kind === 'kubeadm' ? parsePodFlags(machine.read(manifest ?? '')) : readServiceFlags(kind, machine);
+  const flags = kind === 'kubeadm' ? parsePodFlags(host.read(manifest ?? '')) : readServiceFlags(kind, host);
   const dataDirectory = flags.get('data-dir') ?? installation.dataDirectory;
-  if (!machine.has(join(dataDirectory, 'member'))) return undefined;
+  if (!host.has(join(dataDirectory, 'member'))) return undefined;
   const urls = (flags.get('listen-client-urls') ?? `${tls ? 'https' : 'http'}://127.0.0.1:2379`).split(',');
   // The certificate of a member is valid for the address that it advertises, but not always for loopback.
   const endpoints = flags.get('advertise-client-urls')?.split(',')[0] ?? urls[0]?.replace('0.0.0.0', '127.0.0.1') ?? '';
-  const files = endpoints.startsWith('https:') ? findCertificates(installation, flags, machine) : {};
-  const certificates = Object.entries(files).flatMap(([flag, path]) => (path ? [[flag, machine.resolve(path)]] : []));
+  const files = endpoints.startsWith('https:') ? findCertificates(installation, flags, host) : {};
+  const certificates = Object.entries(files).flatMap(([flag, path]) => (path ? [[flag, host.resolve(path)]] : []));
   const client = { endpoints, ...Object.fromEntries(certificates) };
-  return { program: 'etcd', kind, dataDirectory: machine.resolve(dataDirectory), client };
+  return { program: 'etcd', kind, dataDirectory: host.resolve(dataDirectory), client };
 }
 
-function readServiceFlags(kind: InstallationKind, machine: MachineFiles): Map<string, string> {
-  const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => machine.read(file)).join('\n') : '';
+function readServiceFlags(kind: InstallationKind, host: HostFiles): Map<string, string> {
+  const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => host.read(file)).join('\n') : '';
   const variables = [...text.matchAll(/^ETCD_(\w+)=["']?([^"'\n]+)/gm)];
   return new Map(variables.map(([, name = '', value = '']) => [name.toLowerCase().replaceAll('_', '-'), value]));
 }
@@ -87,7 +86,7 @@ function parsePodFlags(manifest: string): Map<string, string> {
   return typeof hostPath === 'string' ? flags.set('data-dir', hostPath) : flags;
 }
 
-function findCertificates({ tls }: Installation, flags: ReadonlyMap<string, string>, machine: MachineFiles) {
+function findCertificates({ tls }: Installation, flags: ReadonlyMap<string, string>, host: HostFiles) {
   // A service has no certificate for clients. That of the server is usually valid for both uses.
   if (tls === undefined)
     return { cacert: flags.get('trusted-ca-file'), cert: flags.get('cert-file'), key: flags.get('key-file') };
@@ -95,15 +94,15 @@ function findCertificates({ tls }: Installation, flags: ReadonlyMap<string, stri
     return Object.fromEntries(Object.entries(tls.client).map(([flag, name]) => [flag, join(tls.directory, name)]));
   // OpenShift's own tools use the certificate of a peer.
   const secrets = join(tls.directory, 'secrets/etcd-all-certs');
-  const peer = machine.list(secrets).find((name) => /^etcd-peer-.*\.crt$/.test(name));
+  const peer = host.list(secrets).find((name) => /^etcd-peer-.*\.crt$/.test(name));
   const cacert = ['etcd-all-bundles/server-ca-bundle.crt', 'etcd-serving-ca/ca-bundle.crt']
     .map((name) => join(tls.directory, 'configmaps', name))
-    .find((path) => machine.has(path));
+    .find((path) => host.has(path));
   return { cacert, cert: peer && join(secrets, peer), key: peer && join(secrets, peer.replace(/crt$/, 'key')) };
 }
 
 /** Reads files that may not exist, and remembers whether access to one was denied. */
-class MachineFiles {
+class HostFiles {
   wasDenied = false;
   readonly #root: string;
 

@@ -10,7 +10,7 @@ export interface Installation {
   readonly dataDirectory: string;
   /** A file that tells this installation from others with the same data directory. */
   readonly manifest?: string;
-  /** The directory that contains the certificates, and the names of those that a client on the same machine uses. */
+  /** The directory that contains the certificates, and the names of those that a client on the same host uses. */
   readonly tls?: { readonly directory: string; readonly client?: ClientCertificates };
 }
 
@@ -66,7 +66,7 @@ export function getParkedPath(manifest: string): string {
 }
 
 export interface MountedInstallation extends Installation {
-  /** Where the machine's `/` is mounted, such as `/host`; empty on the machine itself. */
+  /** Where the host's `/` is mounted, such as `/host`; empty on the host itself. */
   readonly root: string;
 }
 

@@ -145,7 +145,7 @@ function findSilentTruncation(
     notes: isLossCertain
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
-          'If the machine lost power, only the last, unacknowledged write is lost: start etcd.',
+          'If the host lost power, only the last, unacknowledged write is lost: start etcd.',
           'If not, its disk has lost data: do not start it.',
         ],
   };

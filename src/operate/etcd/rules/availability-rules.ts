@@ -157,10 +157,10 @@ export const findMissingMembers: EtcdRule = (observation, context) => {
 
 function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean, advice: InstallationAdvice): Finding {
   const subject = isLeader ? `the leader ${member.name}` : member.name;
-  const message = `This machine gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
+  const message = `This host gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
   const suggestion =
     suggestServerCertificateFix(member.probeFailure, member.name, advice) ??
-    `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
+    `Give an address of ${member.name} that works from this host, with --endpoints or --server.`;
   return { code: 'out-of-reach', nodes: [member], message, suggestions: [suggestion] };
 }
 

@@ -128,7 +128,7 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { diagnosed }) 
   const suggestion =
     diagnosed.size > 0
       ? `Fix the other problems first: they may be the cause.`
-      : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
+      : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or hosts are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 };
 

@@ -48,14 +48,14 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
 }
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
-  'Was a backup restored on each machine? Restore it only once, and copy one directory to each node:',
+  'Was a backup restored on each host? Restore it only once, and copy one directory to each node:',
   'raft snapshot restore --help',
 ];
 
 function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   return {
     localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
-    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # if nobody uses the other cluster, stop ${name} and run this on its machine: moves its data aside, and resyncs from the others`,
+    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # if nobody uses the other cluster, stop ${name} and run this on its host: moves its data aside, and resyncs from the others`,
   };
 }
 
@@ -85,7 +85,7 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     }
     const message = `${addressText}, and do not vote for it.`;
     const machineFlag = isUserMachine(node.report?.status.machine ?? 'kv') ? ' --machine FILE' : '';
-    const suggestion = `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its machine, after you have stopped it`;
+    const suggestion = `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its host, after you have stopped it`;
     return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -134,7 +134,7 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
 function formatPortCheckCommand({ url }: ObservedNode): string {
   const { port, protocol } = new URL(url);
   const defaultPort = protocol === 'https:' ? '443' : '80';
-  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its machine: shows the process that listens on the port`;
+  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its host: shows the process that listens on the port`;
 }
 
 /** Reports nodes whose configuration has the wrong address for the leader. They accept no messages from it. */
@@ -175,7 +175,7 @@ export function findRejectedCertificates(
       const others = nodes.filter((other) => other !== node && other.report !== null);
       const isRejectedByAll = isConfirmed && rejectingNodes.length >= others.length;
       const rejectingNames = isRejectedByAll ? 'the other nodes' : formatNodeNames(rejectingNodes);
-      const rejectedBy = rejectingNodes.length === 0 ? 'this machine' : rejectingNames;
+      const rejectedBy = rejectingNodes.length === 0 ? 'this host' : rejectingNames;
       const failure = rejections[0]?.response ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === unresponsiveLeader ? ', the leader,' : ''}`;
@@ -201,7 +201,7 @@ function suggestCertificateFix(
     return `raft tls show FILE   # compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`;
   return {
     authorityArgs: 'tls renew',
-    fallbackText: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
+    fallbackText: `raft tls renew   # then copy ${node.name}'s new file to its host`,
   };
 }
 
@@ -213,7 +213,7 @@ export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlyS
     .filter((node) => !diagnosed.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
   if (outOfReach.length === 0) return [];
   const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
-  const message = `This machine cannot reach ${reasons.join(', ')}, but the other nodes can.`;
+  const message = `This host cannot reach ${reasons.join(', ')}, but the other nodes can.`;
   return [{ code: 'out-of-reach', nodes: outOfReach, message, suggestions: [] }];
 }
 
@@ -230,7 +230,7 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
   const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
   const suggestion = {
     authorityArgs: 'tls renew',
-    fallbackText: 'raft tls renew   # then copy the new files over the old ones on each machine',
+    fallbackText: 'raft tls renew   # then copy the new files over the old ones on each host',
   };
   const message = `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`;
   return [{ code: 'certificate-expires', nodes: affected, message, suggestions: [suggestion] }];

@@ -53,7 +53,7 @@ const REPAIR_SUGGESTION: Suggestion = {
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
-const OTHER_HOST_SUGGESTION = 'Run this command on another machine: the network of this one may be down or slow.';
+const OTHER_HOST_SUGGESTION = "Run this command on another host: this one's network may be down or slow.";
 
 export const HEAL_SUGGESTION: Suggestion = { localClusterArgs: 'cluster heal', fallbackText: 'raft cluster heal' };
 
@@ -262,7 +262,7 @@ export function findFrequentElections(observation: Observation): readonly Findin
   const leaderChanges = countFrequentElections(observation);
   if (leaderChanges === 0) return [];
   const message = `The leader changed ${leaderChanges} times in the last minute.`;
-  const suggestion = 'Start the nodes with a longer --election-timeout-ms if their network or machines are slow.';
+  const suggestion = 'Start the nodes with a longer --election-timeout-ms if their network or hosts are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 }
 

@@ -19,7 +19,7 @@ const BEHIND_UNAPPLIED_ENTRIES = 10_000;
 /** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
 const CPU_WAIT_LOOP_DELAY_MS = 50;
 
-/** A delay this long, among otherwise punctual timers, may have been a pause of the process or its machine. */
+/** A delay this long, among otherwise punctual timers, may have been a pause of the process or its host. */
 const PAUSE_MS_MIN = 1_000;
 
 /** Number of watches that can slow a node down. With 200, a leader's write throughput drops to a fifth. */
@@ -33,7 +33,7 @@ export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   if (full.length === 0) return [];
   const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, only deletes can succeed.`;
   const suggestions = [
-    `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys before the disk is completely full: raft kv delete KEY`,
+    `Free disk space on ${full.length === 1 ? 'its host' : 'their hosts'}, or delete keys before the disk is completely full: raft kv delete KEY`,
   ];
   return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
@@ -74,7 +74,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
       `iostat -x 1   # on ${node.name}`,
-      ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine`] : []),
+      ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same host`] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });

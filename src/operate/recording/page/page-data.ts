@@ -1,5 +1,5 @@
 import { SECOND_MS } from '../../../lib/time.ts';
-import { mergeBusyMachines } from '../../health/busy-machines.ts';
+import { mergeBusyHosts } from '../../health/busy-hosts.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
@@ -112,7 +112,7 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
 const PROBLEMS_SHOWN_MAX = 3;
 
 function summarizeProblems(overview: ClusterOverview): string {
-  const messages = mergeBusyMachines(overview)
+  const messages = mergeBusyHosts(overview)
     .slice(0, PROBLEMS_SHOWN_MAX)
     .map(({ message }) => message);
   return messages.join(' ');

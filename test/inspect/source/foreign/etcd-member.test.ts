@@ -264,7 +264,7 @@ describe('a log of etcd without its state', () => {
     const { ok, failure, advice } = await verdictOn(dir.path);
     expect(ok).toBe(false);
     expect(failure).toBe('When etcd starts, it deletes entries 2 to 3 from its log.');
-    expect(advice[0]).toContain('If the machine lost power');
+    expect(advice[0]).toContain('If the host lost power');
   });
 });
 

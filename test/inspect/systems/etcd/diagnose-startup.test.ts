@@ -232,7 +232,7 @@ describe('the advice fits an installation below a mounted root', () => {
       'other',
       ['systemctl stop rke2-server &&\n  chroot ROOT rke2-killall.sh &&\n  timeout 30 '],
     ],
-    ['a service', 'var/lib/etcd', 'other', ['# Stop etcd on this machine first.']],
+    ['a service', 'var/lib/etcd', 'other', ['# Stop etcd on this host first.']],
   ])('%s', async (_, dataDirectory, file, texts) => {
     await using root = await TempDir.make();
     cpSync(join(FIXTURES, 'end-lost'), join(root.path, dataDirectory), { recursive: true });

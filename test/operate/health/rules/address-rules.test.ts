@@ -44,7 +44,7 @@ describe('a node that this machine does not reach', () => {
     );
     expect(observation.nodes[2]).toMatchObject({ state: 'running', probeFailure: UNRESOLVED });
     expect(problems(answersWith({ 3: UNRESOLVED }), { peerProbes: [seen('3', report)] })).toEqual([
-      ['out-of-reach', 'This machine cannot reach node3 (the name node-3 is not known), but the other nodes can.'],
+      ['out-of-reach', 'This host cannot reach node3 (the name node-3 is not known), but the other nodes can.'],
     ]);
   });
 
@@ -76,7 +76,7 @@ describe('a node that this machine does not reach', () => {
       ['certificate-refused', 'node3 is running, but node1 cannot connect to it: its certificate has expired.'],
     ]);
     expect(problems(answers)).toEqual([
-      ['certificate-refused', 'node3 is running, but this machine cannot connect to it: its certificate has expired.'],
+      ['certificate-refused', 'node3 is running, but this host cannot connect to it: its certificate has expired.'],
     ]);
   });
 
@@ -118,7 +118,7 @@ it('two names that lead to the same node do not hide the other one', () => {
     ['3', 'follower'],
   ]);
   expect(overview.problems.map(({ message }) => message)).toEqual([
-    'This machine cannot reach node3 (node1 answers there), but the other nodes can.',
+    'This host cannot reach node3 (node1 answers there), but the other nodes can.',
   ]);
 });
 

@@ -64,7 +64,7 @@ describe('a leader that does not answer', () => {
     const expired = overviewOf({ type: 'forbidden', reason: 'its certificate has expired' });
     expect(expired).toMatchObject({ leader: '1', writes: 'unknown' });
     expect(expired.problems.map(({ message }) => message)).toEqual([
-      'node1, the leader, is running, but this machine cannot connect to it: its certificate has expired.',
+      'node1, the leader, is running, but this host cannot connect to it: its certificate has expired.',
     ]);
   });
 

@@ -12,7 +12,7 @@ const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
 /** Matches what `requireVariable` returns. */
 const VARIABLE_PATTERN = /"\$\{\w+:\?[^}]*\}"/g;
 
-/** Matches a call of a program that a machine may lack. */
+/** Matches a call of a program that a host may lack. */
 const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl|kubectl|openssl|k3s|rke2|rke2-killall\.sh)(?= |$)/gm;
 
 export interface AdviceContext {

@@ -92,7 +92,7 @@ export function buildOpenShiftProcedures(context: AdviceContext, root: string): 
   };
 }
 
-/** Makes a command act on the machine that is mounted at `root`, and not on the one that has mounted it. */
+/** Makes a command act on the host that is mounted at `root`, and not on the one that has mounted it. */
 function runBelow(root: string, command: string): string {
   return root === '' ? command : `chroot ${quoteShellArg(root)} ${command}`;
 }

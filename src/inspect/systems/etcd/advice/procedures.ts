@@ -95,7 +95,7 @@ type EtcdControl = Readonly<Record<'note' | 'stop' | 'start' | 'join' | 'force',
 function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
   const { name } = quoteMember(self);
   return {
-    note: ['# Stop etcd on this machine first.'],
+    note: ['# Stop etcd on this host first.'],
     stop: [],
     start: ["echo 'Now start etcd.'"],
     join: ["echo 'Now start etcd with the settings above.'"],
