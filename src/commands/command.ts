@@ -24,10 +24,10 @@ export class SendCommand extends BaseCommand {
 the state machine rejected the command, 69 if the cluster was unavailable and did not apply it, and 75 if the outcome is
 unknown.
 
-With -, each line of standard input is a command. Commands are sent in batches and applied in order. If a line is
-invalid or cannot be committed, the run stops and reports its line number. Commands that the state machine rejects do
-not stop the run, and are reported at the end. For the key-value store, if standard input is redirected from a file of
-up to 64 MiB, every line is validated before anything is sent.`;
+With -, commands are sent in batches and applied in order. If a line is invalid or cannot be committed, the run stops
+and reports its line number. Commands that the state machine rejects do not stop the run, and are reported at the end.
+For the key-value store, if standard input is redirected from a file of up to 64 MiB, every line is validated before
+anything is sent.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'put greeting hello'",

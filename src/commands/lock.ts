@@ -25,12 +25,12 @@ export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
 
   static override description =
-    prose`Waits for the lock, runs the command, forwards signals to it, and exits with its exit code. The exit code is
-3 if the lock is not acquired in time, and 75 if it is lost. To limit the wait, use --wait; --timeout applies only to
-individual requests to the cluster.
+    prose`Waits for the lock, runs the command, forwards signals to it, and returns its exit code. Exits with 3 if the
+lock is not acquired in time, and 75 if it is lost. To limit the wait, use --wait; --timeout applies only to individual
+requests to the cluster.
 
-Sets RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN in the command's environment. RAFT_LOCK_TOKEN is a fencing
-token that increases with each holder. If the lock is lost or cannot be renewed, the command is stopped.`;
+The command's environment includes RAFT_LOCK_NAME, RAFT_LOCK_SLOT and RAFT_LOCK_TOKEN, a fencing token that
+increases with each holder. If the lock is lost or cannot be renewed, the command is stopped.`;
 
   static override usage = [
     'lock NAME [--try | --wait TIME] [--slots N | --at-most-every TIME] [--ttl TIME] -- COMMAND...',

@@ -10,9 +10,9 @@ export class SendQuery extends BaseCommand {
   static override summary = 'Send a query to the cluster and print the response.';
 
   static override description =
-    prose`A query is read-only, and sees every acknowledged command. For a state machine built with defineMachine, pass
-the query name and its input; the result is printed as JSON. Other state machines receive the text unchanged. The exit
-code is 2 if the state machine rejects the query.`;
+    prose`A query is read-only, and sees every acknowledged command. For a state machine built with defineMachine, the
+result is printed as JSON. Other state machines receive the text unchanged. The exit code is 2 if the state machine
+rejects the query.`;
 
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'get greeting'",

@@ -9,7 +9,7 @@ import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 
 export class LogDump extends LogCommand {
-  static override summary = "Print a log's entries and damage as JSON, one object per line.";
+  static override summary = 'Print a log as JSON lines, including any damaged regions.';
 
   static override description =
     prose`Each entry has the fields offset, index, term, size, kind, command and text, plus checksum if the log format

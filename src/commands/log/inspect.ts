@@ -30,7 +30,7 @@ import { createUsageError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogInspect extends LogCommand {
-  static override summary = "Browse a log's entries and damage.";
+  static override summary = 'Browse a log, including any damaged regions.';
 
   static override description =
     prose`In a terminal, opens a full-screen viewer: press ? for help and q to quit. Otherwise prints a table, or one
