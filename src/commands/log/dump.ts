@@ -18,9 +18,9 @@ or is not UTF-8; for other systems, it describes the command. Index and term are
 Some entries also have time (from the leader's clock), caller or configuration. Those of kind "session" have session,
 sequence and clientCommand, which is the command without its session header, in base64.
 
-Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. If you
-pass a data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live
-node.`;
+Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. A healthy
+log can end with a "zero-tail" problem, which is preallocated space; for a verdict, run raft log verify. If you pass a
+data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live node.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
