@@ -86,6 +86,9 @@ function rejectFutureTime(timeMs: number): void {
   ]);
 }
 
+/** Without this explanation, the indexes of a restored cluster look corrupt. */
+export const INDEX_JUMP_NOTICE = 'Log indexes jump by 2^32, so fencing tokens keep increasing.';
+
 /** Formats the index and time of a snapshot, as in `index 12 (2026-12-21 14:05:00 +01:00)`. */
 export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): string {
   return `index ${index}${timeMs === null ? '' : ` (${formatZonedTime(timeMs)})`}`;

@@ -1,5 +1,10 @@
 import * as Flags from '@oclif/core/flags';
-import { formatSnapshotPosition, loadSnapshotArgument, pointInTimeFlags } from '../../cli/backup/snapshot-argument.ts';
+import {
+  formatSnapshotPosition,
+  INDEX_JUMP_NOTICE,
+  loadSnapshotArgument,
+  pointInTimeFlags,
+} from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
@@ -47,6 +52,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     '<%= config.bin %> <%= command.id %> -n 5',
     '<%= config.bin %> <%= command.id %> -n 3 --dir ./other --base-port 0 --detach',
     '<%= config.bin %> <%= command.id %> -n 3 --machine queue.js',
+    '<%= config.bin %> <%= command.id %> -n 3 --dir ./restored --base-port 0 --restore backup.snapshot',
   ];
 
   static override flags = {
@@ -149,13 +155,15 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
     const hasExistingData = cluster.nodes.some(({ established }) => established);
+    const isRestored = this.#restoreDescription !== undefined;
     this.printResult({ leader: leader.id, ...status }, () =>
       [
         renderClusterTable(status, roles),
         ...(hasExistingData
           ? [`The nodes started with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
-        formatNextSteps(cluster, launchMode),
+        ...(isRestored ? [INDEX_JUMP_NOTICE] : []),
+        formatNextSteps(cluster, launchMode, hasExistingData),
       ].join('\n'),
     );
   }
@@ -204,11 +212,11 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
   return votingRights === 'learner' ? 'learner' : 'follower';
 }
 
-function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
+function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
   const commands = [
-    ...listFirstRequests(machine).map((request) => `${request}${dirFlag}`),
+    ...listFirstRequests(machine, hasExistingData).map((request) => `${request}${dirFlag}`),
     `raft status${dirFlag}`,
     `raft log inspect ${nodes[0]?.name}${dirFlag}`,
     ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
@@ -220,7 +228,9 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
   ].join('\n');
 }
 
-function listFirstRequests(machine: Cluster['machine']): readonly string[] {
+function listFirstRequests(machine: Cluster['machine'], hasExistingData: boolean): readonly string[] {
+  // The sample write could overwrite one of the user's keys.
+  if (machine === 'kv' && hasExistingData) return ['raft kv list'];
   if (machine === 'kv') return ['raft kv put greeting hello', 'raft kv get greeting'];
   if (isBuiltInName(machine)) return ['raft command hello'];
   const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';

@@ -6,6 +6,7 @@ import { parseClusterTarget } from '../../cli/backup/arguments.ts';
 import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
 import {
   formatSnapshotPosition,
+  INDEX_JUMP_NOTICE,
   loadSnapshotArgument,
   pointInTimeFlags,
   snapshotArgument,
@@ -165,6 +166,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
           'Start each node on its host:',
           ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),
           ...(machineArgument === '' ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
+          INDEX_JUMP_NOTICE,
         ].join('\n'),
       ),
     );

@@ -48,7 +48,10 @@ it('a new cluster starts with the state, and refuses nodes of the old one', asyn
   const restored = await TestCluster.create('restored');
   try {
     const up = ['cluster', 'up', '-n', '1', '--base-port', '0', '--detach', '--restore', file];
-    expect(await restored.run(...up)).toMatchObject({ code: 0 });
+    const started = await restored.run(...up);
+    expect(started).toMatchObject({ code: 0, stdout: expect.stringContaining('Log indexes jump by 2^32') });
+    expect(started.stdout).toContain('raft kv list');
+    expect(started.stdout).not.toContain('raft kv put');
     const lists = await Promise.all([restored, cluster].map((each) => each.run('kv', 'list')));
     expect(lists[0]?.stdout).toBe(lists[1]?.stdout);
     expect((await restored.run('kv', 'put', 'user/ann', '3')).code).toBe(0);
