@@ -43,6 +43,7 @@ async function paste(commands: readonly (readonly string[])[]) {
 
 it('the commands that a restore prints start an encrypted node', async () => {
   const { url, stdout } = await restore('first', 'https');
+  expect(stdout).toContain('Log indexes jump by 2^32');
   const node = await paste(commandsIn(stdout));
   const get = (...flags: readonly string[]) => raft([...patient(['kv', 'get', 'secret']), ...flags], { cwd });
 
