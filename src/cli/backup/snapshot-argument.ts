@@ -102,8 +102,8 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot that raft wrote, or it is damaged.`, {
     suggestions: [
-      'raft snapshot save FILE   # saves the state of a running cluster',
-      'raft log verify FILE      # checks a backup of etcd, Consul, Nomad or Vault',
+      'Use a file from raft snapshot save, or a directory from raft backup.',
+      'raft log verify FILE   # checks a backup of etcd, Consul, Nomad or Vault',
     ],
   });
 }

@@ -88,4 +88,7 @@ it('a damaged file is refused', async () => {
       code: 65,
       stderr: expect.stringContaining('not a snapshot'),
     });
+  const refused = await run('cluster', 'up', '--dir', 'never-created', '--base-port', '0', '--restore', damaged);
+  expect(refused).toMatchObject({ code: 65, stderr: expect.stringContaining('not a snapshot') });
+  expect(refused.stderr).not.toContain('never-created');
 });
