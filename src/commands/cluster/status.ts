@@ -9,7 +9,8 @@ export class ClusterStatus extends BaseCommand {
   static override summary = 'Show the processes in a local cluster.';
 
   static override description =
-    prose`Each node is running, paused, stopped, or removed from the cluster. To see what the nodes report, use raft status.`;
+    prose`Each node is running, paused, stopped, or removed from the cluster. To see what the nodes report, or why
+one has stopped, use raft status.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 
