@@ -22,9 +22,9 @@ export class LogStats extends LogCommand {
 
   static override description =
     prose`Counts entries and bytes (including entry headers) by kind, operation, key prefix, client, key, term and size.
-Nomad's entries are also counted by message type and job. Kubernetes keys are grouped by resource, not by prefix. etcd
-clients are identified by user, by Kubernetes component or node, or by the member that received the request ("via").
-Safe to run on a live node.
+The keys of a transaction share its bytes in proportion to their size. Nomad's entries are also counted by message type
+and job. Kubernetes keys are grouped by resource, not by prefix. etcd clients are identified by user, by Kubernetes
+component or node, or by the member that received the request ("via"). Safe to run on a live node.
 
 For an etcd or Vault data directory, also shows what takes up space in the database and how to free it, unless you
 filter the entries. For the database file alone, or an etcd backup, shows only that report. For a Consul, Nomad or Vault

@@ -5,6 +5,7 @@ import {
   STATS_NAMES_MAX,
   STATS_TERMS_MAX,
 } from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
@@ -14,7 +15,7 @@ import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
 import type { PositionJson } from '../source/verify.ts';
 import { toPositionJson } from '../source/verify.ts';
-import { type EntryWrites, type LogEntry, qualifyKey } from '../systems/foreign-entry.ts';
+import { type EntryWrites, type KeyWrite, type LogEntry, qualifyKey } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {
   addToBoundedTally,
@@ -186,16 +187,7 @@ class StatsCollector {
       const jobs = nomad.jobs.length === 0 ? [''] : nomad.jobs;
       for (const job of jobs) addToBoundedTally(this.#talliesByJob, job, Math.round(bytesOnDisk / jobs.length));
     }
-    const hasPrefixOptions = this.#options.separators !== undefined || this.#options.depth !== undefined;
-    for (const { op, key, namespace, group, valueBytes, isRead } of changes) {
-      if (op !== '') addToBoundedTally(this.#talliesByOperation, op, bytesOnDisk);
-      if (key === '') continue;
-      // `group` is the key's conventional prefix, such as `/registry/pods/`. The user's options override it.
-      const prefix = hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
-      addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk);
-      if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);
-      if (isRead !== true) this.#heaviestKeys.add(qualifyKey({ key, namespace }), bytesOnDisk, valueBytes);
-    }
+    this.#countChanges(changes, client, bytesOnDisk);
     this.#countTerm(entry, bytesOnDisk);
     this.#trackLargest(entry, segment);
     this.#last = { index, term };
@@ -259,6 +251,31 @@ class StatsCollector {
     return clientsByPrefix;
   }
 
+  #countChanges(changes: readonly KeyWrite[], client: string, entryBytes: number): void {
+    const operationShares = shareBytes(
+      changes.filter(({ op }) => op !== ''),
+      entryBytes,
+    );
+    for (const [op, bytes] of sumByGroup(operationShares, ({ op }) => op))
+      addToBoundedTally(this.#talliesByOperation, op, bytes);
+    const keyShares = shareBytes(
+      changes.filter(({ key }) => key !== ''),
+      entryBytes,
+    );
+    for (const [prefix, bytes] of sumByGroup(keyShares, (change) => this.#getPrefix(change))) {
+      addToBoundedTally(this.#talliesByPrefix, prefix, bytes);
+      if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytes);
+    }
+    for (const [change, bytes] of keyShares)
+      if (change.isRead !== true) this.#heaviestKeys.add(qualifyKey(change), bytes, change.valueBytes);
+  }
+
+  /** `group` is the key's conventional prefix, such as `/registry/pods/`. The user's options override it. */
+  #getPrefix({ key, group }: KeyWrite): string {
+    const hasPrefixOptions = this.#options.separators !== undefined || this.#options.depth !== undefined;
+    return hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
+  }
+
   #countTerm({ term, index }: LogEntry, bytes: number): void {
     const current = this.#currentTerm;
     if (current?.term === term) {
@@ -282,6 +299,36 @@ class StatsCollector {
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
+}
+
+type Share<Owner> = readonly [owner: Owner, bytes: number];
+
+/** Divides an entry's bytes among its changes, in proportion to the length of their keys and values. */
+function shareBytes(changes: readonly KeyWrite[], entryBytes: number): readonly Share<KeyWrite>[] {
+  if (changes.length === 1) return changes.map((change) => [change, entryBytes]);
+  const weigh = ({ key, valueBytes = 0 }: KeyWrite) => Math.max(1, key.length + valueBytes);
+  let weightLeft = sum(changes.map(weigh));
+  let bytesLeft = entryBytes;
+  return changes.map((change) => {
+    const bytes = Math.round((bytesLeft * weigh(change)) / weightLeft);
+    weightLeft -= weigh(change);
+    bytesLeft -= bytes;
+    return [change, bytes];
+  });
+}
+
+/** Adds up the shares of each group, so that an entry counts once in it. */
+function sumByGroup(
+  shares: readonly Share<KeyWrite>[],
+  getGroup: (change: KeyWrite) => string,
+): Iterable<Share<string>> {
+  if (shares.length === 1) return shares.map(([change, bytes]) => [getGroup(change), bytes]);
+  const bytesByGroup = new Map<string, number>();
+  for (const [change, bytes] of shares) {
+    const group = getGroup(change);
+    bytesByGroup.set(group, (bytesByGroup.get(group) ?? 0) + bytes);
+  }
+  return bytesByGroup;
 }
 
 function computeValueGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {

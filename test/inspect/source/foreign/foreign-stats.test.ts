@@ -7,7 +7,9 @@ import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { measureStateFile } from '../../../../src/inspect/source/foreign/disk-usage.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { concatBytes } from '../../../../src/lib/bytes.ts';
 import { sum } from '../../../../src/lib/math.ts';
+import { field, WalWriter } from '../../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures');
@@ -47,6 +49,21 @@ it('of etcd, users, nodes and members are clients', async () => {
   const lines = renderLogStats(stats);
   expect(lines).toMatch(/\n {2}\/registry\/leases\/ .* node-0 6, node-1 6\n/);
   expect(lines).toContain(`\n  ${lease}   6 writes    1.8 KiB  value 121 B -> 122 B\n`);
+});
+
+it('of etcd, the keys of a transaction share its bytes, and it counts once in each group', async () => {
+  const put = (key: string, valueBytes: number) =>
+    field(2, field(2, concatBytes([field(1, Buffer.from(key)), field(2, new Uint8Array(valueBytes))])));
+  const transaction = field(6, concatBytes([put('large/a', 9_000), put('small/a', 1), put('small/b', 1)]));
+  const path = join(temporaryDirectory(), '0000000000000000-0000000000000000.wal');
+  writeFileSync(path, new WalWriter().begin().snapshot(0, 0).entry(1, 1, transaction).state(1, 1).file());
+  const { bytes, operations, prefixes, keys } = await computeLogStats(await locateAnyLog(path));
+  expect(operations).toEqual([{ name: 'put', entries: 1, bytes }]);
+  expect(prefixes).toMatchObject([
+    { name: 'large/', entries: 1, bytes: bytes - 16 },
+    { name: 'small/', entries: 1, bytes: 16 },
+  ]);
+  expect(keys.map((key) => key.bytes)).toEqual([bytes - 16, 8, 8]);
 });
 
 it('of Consul, nodes are clients, and of Vault its mounts', async () => {
