@@ -41,6 +41,10 @@ const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. R
 const LEARNER_DEFRAG_NOTE =
   'If a learner refuses the defrag, stop it and run `etcdutl defrag --data-dir DIR` as the owner of its files. Then start it, and clear the alarm again.';
 
+/** A member that catches up from entry 1 writes faster than it compacts, and no defragmentation is in the log. */
+const REFILL_WARNING =
+  'Its database was full before, and can fill again while it catches up, which stops writes on all members. Start it with a larger --quota-backend-bytes until you have defragmented it.';
+
 const DATABASE_AHEAD_NOTE =
   "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
 
@@ -89,9 +93,10 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
       ? rebuild
       : suggestRestore(RESCUE_INTRO, context, others);
   const fallbackNote = rebuild.length === 0 ? [] : ['Use the steps below only if the rebuild fails.'];
+  const refillWarning = memberFiles?.hasFilledDatabase ? [REFILL_WARNING] : [];
   const remedySteps = {
-    replace: [...rebuild, ...fallbackNote, ...suggestMemberReplacement(context)],
-    'add again': ['To rebuild it from the other members:', ...indent(rejoin)],
+    replace: [...refillWarning, ...rebuild, ...fallbackNote, ...suggestMemberReplacement(context)],
+    'add again': [...refillWarning, 'To rebuild it from the other members:', ...indent(rejoin)],
     'free space': suggestFreeingSpace(context),
     none: [],
   }[failure?.remedy ?? 'replace'];
@@ -306,11 +311,14 @@ function suggestFreeingSpace({
   const targets = self?.clientUrls?.length ? [self, ...members] : members;
   const { backup, compact, defrag, disarm } = suggestCompaction(targets, revision, formatTlsFlags(installation));
   const isAlone = members.length === 1;
+  const [compaction, loss] = database?.isCompacted
+    ? [[], '']
+    : [chainCommands([backup, compact]), ', which deletes the old revisions of all keys,'];
   return [
     ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${dataDirectory}\`.`]),
-    `Start etcd${isAlone ? '' : ', and wait for a quorum'}. Then free space, which deletes the old revisions of all keys, and clear the alarm:`,
+    `Start etcd${isAlone ? '' : ', and wait for a quorum'}. Then free space${loss} and clear the alarm:`,
     // `compact` fails if it has been done before, and `defrag` if any member is down or a learner. Neither stops the rest.
-    ...indent([...chainCommands([backup, compact]), defrag, disarm]),
+    ...indent([...compaction, defrag, disarm]),
     ...(members.some(({ isLearner }) => isLearner) ? [LEARNER_DEFRAG_NOTE] : []),
     'If the keys themselves need that much space, restart all members with a larger --quota-backend-bytes, and clear the alarm again.',
   ];

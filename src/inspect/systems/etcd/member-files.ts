@@ -49,6 +49,8 @@ export interface MemberFiles {
   readonly alarms: readonly Alarm[];
   /** Whether etcd would rebuild all of its state from the WAL if `member/snap` were gone. */
   readonly canRebuild: boolean;
+  /** Whether the WAL begins at entry 1 and raises a NOSPACE alarm, so that applying it again refills the database. */
+  readonly hasFilledDatabase: boolean;
 }
 
 export interface StartFromSnapshot {
@@ -95,7 +97,9 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
     !mayLackEnd &&
     SNAPSHOT_SOURCES.get(/^\d+\.\d+/.exec(wal.clusterVersion)?.[0] ?? '') === 'file' &&
     hasWholeHistory(wal, database?.consistentIndex ?? 0);
-  return { database, wal, sequenceGap, version, isVersionKnown: source !== undefined, starts, alarms, canRebuild };
+  const hasFilledDatabase = wal.entryRuns[0]?.firstIndex === 1 && [...wal.alarmRequests.values()].some(raisesNoSpace);
+  const isVersionKnown = source !== undefined;
+  return { database, wal, sequenceGap, version, isVersionKnown, starts, alarms, canRebuild, hasFilledDatabase };
 }
 
 /**
@@ -153,6 +157,11 @@ function listAlarms(database: EtcdDatabaseReport | undefined, { alarmRequests }:
     if (request.getUint64(1) === ALARM_ACTIVATE) alarms = [...alarms, alarm];
   }
   return alarms;
+}
+
+function raisesNoSpace(alarmRequest: Uint8Array): boolean {
+  const request = ProtoMessage.decode(alarmRequest);
+  return request?.getUint64(1) === ALARM_ACTIVATE && !createAlarm(request.getUint64(2), request.getUint64(3)).isCorrupt;
 }
 
 /** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */

@@ -92,6 +92,23 @@ describe('a member with intact files', () => {
     expect(cleared.asOnlyMember?.commands.join()).not.toContain('alarm');
   });
 
+  it('warns before a replacement that a database that was full can fill again', async () => {
+    const undecodable = Uint8Array.of(0x22, 0x7f, 1);
+    const adviseAfter = async (...alarms: readonly Uint8Array[]) =>
+      (await verifyCommands(setVersion('3.5.0'), ...alarms, undecodable)).advice.join('\n');
+    expect(await adviseAfter(alarm(1n, 1n), alarm(2n, 1n))).toMatch(/can fill again.*Replace this one/s);
+    expect(await adviseAfter(alarm(1n, 2n), alarm(2n, 2n), alarm(0n, 1n))).not.toContain('can fill again');
+  });
+
+  it('is not compacted again at the same revision, which etcd would refuse', async () => {
+    await using dir = await TempDir.make();
+    for (const name of ['alarmed', 'alarmed-compacted']) unpackFixture(`etcd/${name}.tar.br`, dir.path);
+    const listSteps = async (name: string) =>
+      (await verify(join(dir.path, name))).advice.flatMap((line) => /etcdctl \S+ (\w+)/.exec(line)?.[1] ?? []);
+    expect(await listSteps('alarmed')).toEqual(['snapshot', 'compact', 'defrag', 'alarm']);
+    expect(await listSteps('compacted')).toEqual(['defrag', 'alarm']);
+  });
+
   it('frees space through itself, because the other members may be lost', async () => {
     await using dir = await TempDir.make();
     const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);

@@ -57,6 +57,8 @@ export interface EtcdDatabaseReport extends StateReport, ClusterState {
   /** Whether all pages with data are intact. */
   readonly isReadable: boolean;
   readonly isKubernetes: boolean;
+  /** Whether it was compacted at its last revision, so that etcd would refuse to compact it again. */
+  readonly isCompacted: boolean;
 }
 
 interface DatabaseContents extends ClusterState {
@@ -114,6 +116,7 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
     problems,
     isReadable: problemsInPages.length === 0,
     isKubernetes: revisions.hasKubernetesKeys,
+    isCompacted: revisions.lastRevision === revisions.compactedRevision,
     ...clusterState,
   };
 }

@@ -21,11 +21,11 @@ export class RevisionCounter {
   lastRevision: number;
   liveKeyCount = 0;
   hasKubernetesKeys = false;
-  readonly #compactedRevision: number;
+  readonly compactedRevision: number;
 
   /** Takes the revisions of the last finished and the last scheduled compaction. */
   constructor({ compacted, scheduled }: { readonly compacted: number; readonly scheduled: number }) {
-    this.#compactedRevision = compacted;
+    this.compactedRevision = compacted;
     this.lastRevision = Math.max(1, compacted, scheduled);
   }
 
@@ -39,7 +39,7 @@ export class RevisionCounter {
     this.hasKubernetesKeys ||= KUBERNETES_RECORD_PATTERN.test(decodeUtf8(value.subarray(0, 20)));
     // Up to the compacted revision, each key has one record. After it, a key's `version` is 1 when it is created.
     const isDelete = isTombstone(key);
-    if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
+    if (revision <= this.compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeyCount--;
     else if (version === 1) this.liveKeyCount++;
     return undefined;
