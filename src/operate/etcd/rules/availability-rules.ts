@@ -315,5 +315,6 @@ export const findUnstartedMembers: EtcdRule = (observation, { etcdctl }) =>
       suggestions: [
         'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:',
         etcdctl(pickCommandTarget(observation), `member remove ${member.id}`),
+        'If it exits with "permanently removed", its data is from an earlier member. Move that aside first.',
       ],
     }));
