@@ -6,7 +6,7 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { MemberClient, type MemberTlsOptions } from './member-client.ts';
+import { isHandshakeReset, MemberClient, type MemberTlsOptions } from './member-client.ts';
 import { parsePrometheusText } from './metrics.ts';
 import { ETCD_REQUESTS } from './requests.ts';
 
@@ -39,6 +39,7 @@ export async function detectEtcd(
   const unverifiedClient = new MemberClient({ ...tls, rejectUnauthorized: false });
   let hasResponse = false;
   let grpcUrl: string | undefined;
+  let plainUrl: string | undefined;
   const verifyingClient = new MemberClient(tls);
   const hashicorpStatuses = new Map<string, HashicorpStatus>();
   const refusedUrls = new Set<string>();
@@ -49,6 +50,7 @@ export async function detectEtcd(
     const probeResult = needsHttps ? await probeVersion(unverifiedClient, toHttpsUrl(url)) : firstResult;
     // With TLS 1.3, a server that requires a client certificate accepts the connection, and then closes it.
     if (probeResult === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    if (probeResult === 'reset' && (await probeVersion(unverifiedClient, toHttpUrl(url))) === 'etcd') plainUrl = url;
     if (probeResult === 'refused') refusedUrls.add(url);
     else hasResponse ||= probeResult !== undefined;
     if (probeResult === 'grpc') grpcUrl = url;
@@ -70,6 +72,11 @@ export async function detectEtcd(
   if (detected === undefined && grpcUrl !== undefined)
     throw new RaftError('unreachable', `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`, {
       suggestions: ['Use the addresses that etcd has in that flag, or in --listen-metrics-urls.'],
+    });
+  // Do not fall back to http: the user expects encryption, and may be about to send a password.
+  if (detected === undefined && plainUrl !== undefined)
+    throw new RaftError('not-permitted', `The etcd at ${plainUrl} does not use TLS.`, {
+      suggestions: [`raft status --server ${urls.map(toHttpUrl).join(',')}`],
     });
   if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
   if (detected !== 'certificate') return detected;
@@ -96,8 +103,9 @@ function createUnsupportedProgramError(
 /**
  * What responds at an address. `node`: any JSON that is not etcd's, as from our own nodes. `other`: a response that
  * is not JSON. `grpc`: the server speaks only HTTP/2. `closed`: it closed the connection after the request.
+ * `reset`: it closed the connection during the TLS handshake.
  */
-type Responder = 'etcd' | 'node' | 'other' | 'grpc' | 'closed' | 'refused';
+type Responder = 'etcd' | 'node' | 'other' | 'grpc' | 'closed' | 'reset' | 'refused';
 
 /** Identifies the program by `/version`. Returns undefined if nothing responds. */
 async function probeVersion(client: MemberClient, url: string): Promise<Responder | undefined> {
@@ -112,7 +120,12 @@ async function probeVersion(client: MemberClient, url: string): Promise<Responde
   }
   if (exchange.code === HTTP2_ONLY_CODE) return 'grpc';
   if (exchange.code === 'ECONNREFUSED') return 'refused';
+  if (isHandshakeReset(url, exchange)) return 'reset';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
+}
+
+function toHttpUrl(url: string): string {
+  return url.replace(/^https:/, 'http:');
 }
 
 function toHttpsUrl(url: string): string {

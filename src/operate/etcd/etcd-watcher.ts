@@ -18,6 +18,7 @@ import { buildEtcdOverview } from './overview.ts';
 import {
   CERTIFICATE_REJECTED_REASON,
   LOGIN_REQUIRED_REASON,
+  NOT_FOUND_REASON,
   needsLogin,
   pollMember,
   ROOT_ONLY_REASON,
@@ -39,6 +40,12 @@ const ELECTION_POLL_MS = 500;
 
 /** The reason shown if a member withholds its status and no login has succeeded: a login needs a leader. */
 const LOGIN_NEEDS_LEADER_REASON = 'it cannot authenticate users without a leader';
+
+/** Advice for the refusals that other credentials would not overcome. */
+const ADVICE_BY_REASON: ReadonlyMap<string, string> = new Map([
+  [LOGIN_NEEDS_LEADER_REASON, 'Start the members that are down, then try again.'],
+  [NOT_FOUND_REASON, 'If this is a peer URL (port 2380 by default), use the client URL (2379) instead.'],
+]);
 
 export interface EtcdTarget {
   readonly urls: readonly string[];
@@ -233,7 +240,7 @@ export class EtcdWatcher {
         ? reason
         : `${reason} (${etcdctl.flags.cert ?? 'from ETCDCTL_CERT'}): ${certificateProblem}`;
     const advice =
-      (reason === LOGIN_NEEDS_LEADER_REASON ? 'Start the members that are down, then try again.' : undefined) ??
+      ADVICE_BY_REASON.get(reason) ??
       suggestServerCertificateFix(
         rejectedPoll.failure,
         stripScheme(rejectedPoll.url),

@@ -107,3 +107,8 @@ export class MemberClient {
     return connection;
   }
 }
+
+/** Whether the server closed the connection during the TLS handshake, as an etcd without TLS does. */
+export function isHandshakeReset(url: string, exchange: ExchangeResult): boolean {
+  return url.startsWith('https:') && exchange.type === 'failed' && exchange.code === 'ECONNRESET' && !exchange.sent;
+}

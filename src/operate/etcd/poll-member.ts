@@ -6,7 +6,7 @@ import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ProbeFailure } from '../health/observation.ts';
 import { estimateClockOffset } from '../health/observation.ts';
-import type { MemberClient } from './member-client.ts';
+import { isHandshakeReset, type MemberClient } from './member-client.ts';
 import { getGauge, type MetricsReading, parsePrometheusText } from './metrics.ts';
 import type { DataHash, MemberPollResult } from './observation.ts';
 import { ETCD_REQUESTS } from './requests.ts';
@@ -97,6 +97,8 @@ export const LOGIN_REQUIRED_REASON = 'it reports its status only after a login (
 /** Since 3.5.32 and 3.6.12, etcd tells its status to any user. */
 export const ROOT_ONLY_REASON = 'it reports its status only to root (--user root)';
 
+export const NOT_FOUND_REASON = `it returns HTTP 404 at ${ETCD_REQUESTS.status.path}`;
+
 function parseBodyIfOk<T>(exchange: ExchangeResult, parse: (body: Uint8Array) => T): T | undefined {
   return exchange.type === 'answered' && exchange.status === 200 ? parse(exchange.body) : undefined;
 }
@@ -145,6 +147,8 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
   }
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code.startsWith('HPE_')) return { type: 'unreachable', reason: `${stripScheme(url)} does not speak HTTP` };
+  if (isHandshakeReset(url, exchange))
+    return { type: 'unreachable', reason: 'it aborts the TLS handshake, so it may need http://' };
   // With TLS 1.3, a server rejects a client certificate by closing a connection that is already established.
   if (sent && cause === 'connection') {
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
@@ -157,6 +161,7 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
 /** Returns why a responding member withholds its status. Its `/metrics` may still be readable. */
 function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
   const text = decodeUtf8(exchange.body).slice(0, 500);
+  if (exchange.status === 404) return NOT_FOUND_REASON;
   if (/invalid auth token/.test(text)) return INVALID_TOKEN_REASON;
   if (/user name|user not found/.test(text)) return LOGIN_REQUIRED_REASON;
   if (/permission denied/.test(text)) return ROOT_ONLY_REASON;

@@ -50,6 +50,23 @@ describe('an address of etcd', () => {
     expect(await detectEtcd(['http://m1:2400'], {})).toBeUndefined();
   });
 
+  it('may be a peer URL, which no credentials would help', async () => {
+    const url = await serverWith(createServer((_, response) => response.writeHead(404).end()));
+    await expect(watcherOf({ urls: [url] }).poll(3_000)).rejects.toMatchObject({
+      suggestions: [expect.stringContaining('use the client URL')],
+    });
+  });
+
+  it('may have https although etcd does not use TLS', async () => {
+    const server = createServer((_, response) => response.end('{"etcdserver":"3.5.30"}'));
+    // Like etcd, and unlike Node.js, send no HTTP error in response to a TLS handshake.
+    const url = await serverWith(server.on('clientError', (_, socket) => socket.destroy()));
+    const httpsUrl = url.replace('http:', 'https:');
+    await expect(detectEtcd([httpsUrl], {})).rejects.toMatchObject({ suggestions: [`raft status --server ${url}`] });
+    const { problems } = await watcherOf({ urls: [httpsUrl] }).poll(3_000);
+    expect(problems[0]?.message).toContain('it may need http://');
+  });
+
   it('may have only gRPC', async () => {
     const url = await serverWith(createHttp2Server());
     await expect(detectEtcd([url], {})).rejects.toMatchObject({
