@@ -47,8 +47,8 @@ export interface ProbeFailure {
   readonly stopCause?: string | undefined;
   /** The id of the node that responded instead of the expected one. */
   readonly responderId?: string;
-  /** Whether the node that responded instead has never committed an entry. */
-  readonly isResponderNew?: boolean;
+  /** The commit index of that node, if it belongs to another cluster. */
+  readonly responderCommitIndex?: number;
   /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];
 }
@@ -332,7 +332,7 @@ function rejectOtherCluster(response: ProbeResult['response'], clusterId: string
   return {
     type: 'foreign',
     responderId: id,
-    isResponderNew: commitIndex === 0,
+    responderCommitIndex: commitIndex,
     reason: `a node of the cluster ${otherClusterId} answers there: ${name || `node ${id}`}, process ${pid}`,
   };
 }

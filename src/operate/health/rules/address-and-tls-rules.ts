@@ -10,7 +10,13 @@ import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
-import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import {
+  hasProbeFailure,
+  isRunning,
+  type NodeWithReport,
+  type Observation,
+  type ObservedNode,
+} from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
@@ -25,7 +31,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   }
   // If neither our nodes nor the foreign ones have ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted =
-    foreignNodes.every(({ probeFailure }) => probeFailure?.isResponderNew === true) &&
+    foreignNodes.every(({ probeFailure }) => probeFailure?.responderCommitIndex === 0) &&
     respondingNodes.every(({ report }) => report.status.commitIndex === 0);
   if (leader === null && haveNeverCommitted) {
     const message = `${formatNodeNames([...respondingNodes, ...foreignNodes])} were started with different --peers, so they do not form a cluster.`;
@@ -39,6 +45,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   const leaderNode = respondingNodes.find(({ report }) => report === leader);
   const suggestions = [
     `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
+    ...suggestKeepingOtherCluster(otherClusterNodes, respondingNodes),
     // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
     ...(leaderNode === undefined
       ? RESTORE_ONCE_SUGGESTIONS
@@ -51,6 +58,24 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   'Was a backup restored on each host? Restore it only once, and copy one directory to each node:',
   'raft snapshot restore --help',
 ];
+
+/** The cluster with more nodes need not be the one with the data: after a recovery, that one has a single node. */
+function suggestKeepingOtherCluster(
+  otherClusterNodes: readonly ObservedNode[],
+  respondingNodes: readonly NodeWithReport[],
+): readonly Suggestion[] {
+  const commitIndex = Math.max(...respondingNodes.map(({ report }) => report.status.commitIndex));
+  const ahead = otherClusterNodes.find(({ probeFailure }) => (probeFailure?.responderCommitIndex ?? 0) > commitIndex);
+  if (ahead === undefined) return [];
+  const names = formatNodeNames(respondingNodes);
+  return [
+    `${ahead.name} is at index ${ahead.probeFailure?.responderCommitIndex}, and ${names} only at ${commitIndex}. Check which cluster has your data before you move any aside.`,
+    {
+      localClusterArgs: `status --server ${ahead.url}   # shows the other cluster`,
+      fallbackText: `raft node rejoin --data-dir DIR --server ${ahead.url}   # if ${ahead.name} has it, as after raft recover: stop ${names}, and run this on each`,
+    },
+  ];
+}
 
 function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   return {

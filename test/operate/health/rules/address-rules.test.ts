@@ -137,6 +137,19 @@ describe('a node of another cluster at its own address', () => {
     });
   });
 
+  it.each([
+    ['a leader', {}],
+    ['no leader', { role: 'candidate', leaderId: null } as const],
+  ])('may be the one to keep if it has more entries than the others, which have %s', (_, state) => {
+    const behind = { status: { ...state, commitIndex: 1 } };
+    const answers = threeNodes({ 1: behind, 2: behind, 3: { status: { clusterId: 'b', commitIndex: 800 } } });
+    const [problem] = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
+    expect(problem?.suggestions.slice(1, 3)).toEqual([
+      expect.stringContaining('node3 is at index 800, and node1 and node2 only at 1.'),
+      expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 .* stop node1 and node2,/),
+    ]);
+  });
+
   it('was started with other --peers, if none of them ever had a leader', () => {
     const fresh = { role: 'candidate', leaderId: null, commitIndex: 0 } as const;
     const answers = threeNodes({
