@@ -467,7 +467,7 @@ class HttpClient extends Coordinator implements RaftClient {
     // Unless the caller gave a cluster id, the client learns it from the first response.
     const isFirstContact = this.#agents.expectedCluster?.isKnown === false;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const configuredReports = await surveyServers(this.#servers, fetchReport);
+    const configuredReports = await surveyServers(this.#servers, fetchReport, { isFirstContact });
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
     const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;

@@ -41,7 +41,7 @@ export async function* fetchClusterSnapshot(
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
       const isFirstContact = agents.expectedCluster?.isKnown === false;
-      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport);
+      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, { isFirstContact });
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;

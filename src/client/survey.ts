@@ -33,22 +33,32 @@ export type ServerReport =
       readonly error: RaftError;
     };
 
+/** How long a client that does not know its cluster yet waits for the last servers, which may belong to another. */
+const FIRST_CONTACT_GRACE_MS = 100;
+
 /**
- * Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay.
- * `fetchReport` must have its own timeout, and never reject.
+ * Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay, or
+ * `FIRST_CONTACT_GRACE_MS` on first contact. `fetchReport` must have its own timeout, and never reject.
  */
 export function surveyServers(
   servers: readonly string[],
   fetchReport: (server: string) => Promise<ServerReport>,
+  { isFirstContact = false } = {},
 ): Promise<readonly ServerReport[]> {
   return new Promise((resolve) => {
     const reports: ServerReport[] = [];
+    let graceTimer: NodeJS.Timeout | undefined;
+    const finish = () => {
+      clearTimeout(graceTimer);
+      resolve([...reports]);
+    };
     for (const server of servers) {
       void fetchReport(server).then((report) => {
         reports.push(report);
         const responderCount = reports.filter(({ type }) => type !== 'silent').length;
         const canResolveEarly = responderCount * 2 > servers.length && findLeaderReport(reports) !== undefined;
-        if (canResolveEarly || reports.length === servers.length) resolve([...reports]);
+        if (reports.length === servers.length || (canResolveEarly && !isFirstContact)) finish();
+        else if (canResolveEarly) graceTimer ??= setTimeout(finish, FIRST_CONTACT_GRACE_MS);
       });
     }
   });

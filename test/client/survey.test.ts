@@ -1,9 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   assertOneCluster,
   computeResponseCounts,
   findClientRejection,
   type ServerReport,
+  surveyServers,
 } from '../../src/client/survey.ts';
 import { OtherClusterError } from '../../src/client/transport/other-cluster-error.ts';
 import { RaftError } from '../../src/lib/errors.ts';
@@ -43,6 +44,30 @@ describe('the turnout', () => {
     const reports = [answered(first, '1'), ...members.slice(1).map(silent)];
 
     expect(computeResponseCounts(reports, { servers: [first], members })).toEqual({ answered: 1, asked: 3 });
+  });
+});
+
+describe('a survey in which the leader and a majority respond at once', () => {
+  /** Returns the servers that are in the result, if the last one responds after `delayMs`. */
+  async function survey(delayMs: number, isFirstContact: boolean): Promise<readonly string[]> {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const fetchReport = async (server: string): Promise<ServerReport> => {
+      if (server === 'c') await new Promise((resolve) => setTimeout(resolve, delayMs));
+      return { server, type: 'status', status: statusOf(server === 'a' ? '1' : '2') };
+    };
+    const reports = surveyServers(['a', 'b', 'c'], fetchReport, { isFirstContact });
+    await vi.runAllTimersAsync();
+    return (await reports).map(({ server }) => server);
+  }
+
+  it('waits for a slower server on first contact, because it may belong to another cluster', async () => {
+    expect(await survey(20, true)).toEqual(['a', 'b', 'c']);
+  });
+
+  it('does not wait for a hung server, or once the cluster is known', async () => {
+    expect(await survey(1_000, true)).toEqual(['a', 'b']);
+    expect(await survey(20, false)).toEqual(['a', 'b']);
   });
 });
 
