@@ -35,7 +35,8 @@ import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
+import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
+import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -95,7 +96,9 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const { flags } = await this.parse(ClusterUp);
     const { machine, machineFile } = flags.machine === undefined ? {} : await loadClusterMachine(flags.machine);
     const snapshot =
-      flags.restore === undefined ? undefined : await loadSnapshotArgument(flags.restore, flags, this.note);
+      flags.restore === undefined
+        ? undefined
+        : await loadSnapshotArgument(flags.restore, flags, this.note).catch(rethrowWithoutSnapshotAdvice);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
     const preparedCluster = await prepareCluster({
@@ -197,6 +200,16 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     if (this.#stopController.signal.aborted) return;
     this.note(`${node.name} ${describeExit(exit)}. Start it again: raft cluster start ${node.name}`);
   }
+}
+
+/** `MachineNeededError` offers the nearest snapshot instead of `--machine`, but the nodes need the machine anyway. */
+async function rethrowWithoutSnapshotAdvice(error: unknown): Promise<never> {
+  const { MachineNeededError } = await import('../../operate/backup/files.ts');
+  if (!(error instanceof MachineNeededError)) throw error;
+  const owner = describeMachine(getSnapshotMachineName(error.snapshot));
+  throw new RaftError(error.code, `This backup is of ${owner}. Nothing was created.`, {
+    suggestions: ['Specify its state machine: --machine FILE'],
+  });
 }
 
 async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {

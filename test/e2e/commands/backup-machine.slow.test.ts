@@ -49,6 +49,8 @@ it('restores and recovers a defined machine, with commands that work as printed'
   expect((await raft(['backup', 'list', backup])).stdout).toMatch(/needs --machine .*"queue".*--index \d+\./s);
   expect((await raft(['backup', 'verify', backup, '--machine', FILE])).stdout).toMatch(/restorable .*All files/s);
   expect((await raft(['snapshot', 'inspect', backup])).stderr).toContain('Add --machine FILE');
+  const up = await raft(['cluster', 'up', '--restore', backup, '--dir', join(directory, 'new'), '--base-port', '0']);
+  expect(up.stderr).toMatch(/"queue"\. Nothing was created\.\n {2}Specify its state machine: --machine FILE\n$/);
   expect((await raft(['snapshot', 'inspect', backup, '--machine', FILE])).stdout).toMatch(/ok, the state of .*"queue"/);
 
   const url = await unusedUrl();
