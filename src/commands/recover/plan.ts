@@ -36,13 +36,17 @@ date, which writes are certain to be preserved, and how the logs differ. Changes
     const { argv, flags } = await this.parse(RecoverPlan);
     const nodesOrDirs = argv.map(String);
     const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir, flags.machine);
-    const { plan } = loadedPlan;
+    const { plan, cluster } = loadedPlan;
     const nextCommands = suggestRecoveryCommands(loadedPlan, nodesOrDirs);
+    const mayRecoverCopy = cluster === undefined && nextCommands.length > 0 && plan.repairable.length === 0;
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
         renderRecoveryPlan(plan, flags.machine),
         ...(nextCommands.length > 0
           ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)]
+          : []),
+        ...(mayRecoverCopy
+          ? [`If ${plan.survivors[0].name} is a copy, recover the original instead, on its host.`]
           : []),
       ].join('\n'),
     );
