@@ -127,7 +127,13 @@ async function requireInitializable(disk: Disk, options: DirectoryOptions): Prom
   throw new RaftError(
     'damaged',
     `${directory} is empty, but node ${identity.id} was a member of its cluster: its votes and entries are lost.`,
-    { suggestions: ['Restore the data directory, if it was moved or not mounted.', suggestRejoin(directory)] },
+    {
+      suggestions: [
+        'Restore the data directory, if it was moved or not mounted.',
+        `${suggestRejoin(directory)}   # in a local cluster`,
+        `Elsewhere, remove node ${identity.id} from the cluster. Then start it with --join, and without --peers and --established.`,
+      ],
+    },
   );
 }
 
