@@ -25,7 +25,7 @@ export function loadNodeTls(
     throw new RaftError(
       'configuration',
       `${files.join(', ')} has no certificate for node ${id}: ${ownerDescription}.`,
-      { suggestions: [`raft tls issue --node ${id}   # creates one`] },
+      { suggestions: [`Use its own file, usually node-${id}.pem.`, `raft tls issue --node ${id}   # if it has none`] },
     );
   };
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
