@@ -1,5 +1,5 @@
 import { appendFile, readFile } from 'node:fs/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { computeInspectorLayout } from '../../../src/cli/tui/inspector/inspector-state.ts';
 import { INSPECTOR_KEY_HELP } from '../../../src/cli/tui/screen/keys.ts';
 import { toPlainText } from '../../../src/cli/tui/screen/line.ts';
@@ -11,8 +11,15 @@ import { Inspected } from './inspected.ts';
 
 const SIZE = { columns: 80, rows: 24 };
 
+/** A screen keeps its log open, and newer versions of Node.js throw if the garbage collector has to close a file. */
+async function openScreen(...args: Parameters<typeof Inspected.open>): Promise<Inspected> {
+  const screen = await Inspected.open(...args);
+  onTestFinished(() => screen.close());
+  return screen;
+}
+
 async function inspected(dir: TempDir, count = 100): Promise<Inspected> {
-  return Inspected.open(await dir.write('a.log', encodeFrames(plainLog(count, 20))), SIZE);
+  return openScreen(await dir.write('a.log', encodeFrames(plainLog(count, 20))), SIZE);
 }
 
 /** Writes entries of term 3 behind what the log holds, from an index on, and has the screen take them in. */
@@ -59,7 +66,7 @@ describe('the keys of the inspector', () => {
     async (_, count, size, keys, later) => {
       await using dir = await TempDir.make();
       const path = await dir.write('a.log', encodeFrames(plainLog(count, 20)));
-      const screen = await Inspected.open(path, size);
+      const screen = await openScreen(path, size);
       await screen.press(keys);
       if (later !== undefined) await screen.tell({ type: 'resized', size: later });
       const { listRows } = computeInspectorLayout(screen.state);
@@ -134,7 +141,7 @@ describe('the keys of the inspector', () => {
     ]);
     const path = await dir.write('a.log', encodeFrames(entries));
     for (const columns of [40, 80, 120]) {
-      const screen = await Inspected.open(path, { columns, rows: 24 });
+      const screen = await openScreen(path, { columns, rows: 24 });
       const heading = screen.frame.split('\n')[1];
       for (const keys of [' ', ' ', 'G', ':21<enter>']) {
         await screen.press(keys);
@@ -148,7 +155,7 @@ describe('the keys of the inspector', () => {
     const bytes = encodeFrames(plainLog(5, 20));
     const damagedAt = 2 * (bytes.length / 5) + 30;
     bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
-    const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
+    const screen = await openScreen(await dir.write('a.log', bytes), SIZE);
     const bar = () => screen.lines.slice(1, 6).map((line) => toPlainText(line).replace(/^(.).*(.)$/, '$1$2'));
     expect(bar()).toEqual(['>█', ' │', ' ╪', ' │', ' │']);
     await screen.press('e');
@@ -161,7 +168,7 @@ describe('the keys of the inspector', () => {
       ['torn-tail', ':9999<enter>', 'There is no index 9999. This is the nearest row.'],
       ['bitflip-command', ':0<enter>', 'There is no index 0. The first one is 1.'],
     ] as const) {
-      const screen = await Inspected.open(fixturePath(`damaged-log/${name}.log`), SIZE);
+      const screen = await openScreen(fixturePath(`damaged-log/${name}.log`), SIZE);
       await screen.press(keys);
       expect(screen.frame).toContain(words);
     }
@@ -177,7 +184,7 @@ describe('the keys of the inspector', () => {
     // Only the first frame is indexed at first, as in a log that is too long to index at once.
     const firstFrame = bytes.subarray(0, FRAME_HEADER_BYTES + bytes.readUInt32LE(FRAME_HEADER_BYTES - 4));
     const path = await dir.write('a.log', firstFrame);
-    const screen = await Inspected.open(path, SIZE);
+    const screen = await openScreen(path, SIZE);
     screen.state = { ...screen.state, isSeekingDamage: true };
     await screen.tell({ type: 'indexed', progress: { doneBytes: firstFrame.length, totalBytes: bytes.length } });
     await screen.press(keys);
@@ -190,7 +197,7 @@ describe('the keys of the inspector', () => {
   });
 
   it('offer no other format for damage, and keep the format of entries', async () => {
-    const screen = await Inspected.open(fixturePath('damaged-log/bitflip-command.log'), SIZE);
+    const screen = await openScreen(fixturePath('damaged-log/bitflip-command.log'), SIZE);
     await screen.press('xe');
     expect(screen.frame).not.toMatch(/x (text|hex)/);
     await screen.press('x');
@@ -200,7 +207,7 @@ describe('the keys of the inspector', () => {
   });
 
   it('find no damage in the zeros that every crash leaves', async () => {
-    const screen = await Inspected.open(fixturePath('damaged-log/zero-tail.log'), SIZE);
+    const screen = await openScreen(fixturePath('damaged-log/zero-tail.log'), SIZE);
     expect(screen.frame).toContain('402 entries, no damage');
     await screen.press('e');
     expect(screen.frame).toContain('No damage after this row.');
@@ -291,7 +298,7 @@ describe('the keys of the inspector', () => {
   ] as const)('say how to search on if nothing is found: %d columns, %s %s', async (columns, search, key, words) => {
     await using dir = await TempDir.make();
     const path = await dir.write('a.log', encodeFrames(plainLog(10, 20)));
-    const screen = await Inspected.open(path, { columns, rows: 10 });
+    const screen = await openScreen(path, { columns, rows: 10 });
     await screen.press(`${search}<enter>${key}`);
     await screen.search();
     expect(screen.frame.split('\n').at(-1)).toMatch(words);
@@ -300,7 +307,7 @@ describe('the keys of the inspector', () => {
   it('move within a help that is longer than the screen, and words in it are whole', async () => {
     await using dir = await TempDir.make();
     const path = await dir.write('a.log', encodeFrames(plainLog(3, 20)));
-    const screen = await Inspected.open(path, { columns: 40, rows: 10 });
+    const screen = await openScreen(path, { columns: 40, rows: 10 });
     const shown: string[] = [];
     await screen.press('?');
     for (let i = 0; i < 80; i++) {
@@ -345,7 +352,7 @@ describe('the keys of the inspector', () => {
       [{ columns: 80, rows: 24 }, 'split', 'split'],
       [{ columns: 40, rows: 10 }, 'split', 'detail'],
     ] as const) {
-      const screen = await Inspected.open(path, size);
+      const screen = await openScreen(path, size);
       await screen.press('s');
       expect(screen.state.pane).toBe(after);
       expect(screen.frame).toContain('after index 1: 1 key ');
@@ -362,7 +369,7 @@ describe('the keys of the inspector', () => {
   it('move within the keys of the state, to the last one and back', async () => {
     await using dir = await TempDir.make();
     const entries = entriesOf(Array.from({ length: 30 }, (_, i) => [1, `put k${10 + i} v`] as const));
-    const screen = await Inspected.open(await dir.write('kv.log', encodeFrames(entries)), SIZE);
+    const screen = await openScreen(await dir.write('kv.log', encodeFrames(entries)), SIZE);
     await screen.press('Gs');
     await screen.press(`g${'J'.repeat(50)}:30<enter>`);
     expect(screen.frame).toContain('* k39 = v');
@@ -379,7 +386,7 @@ describe('the keys of the inspector', () => {
       [200, 60],
       [40, 10],
     ] as const) {
-      const screen = await Inspected.open(path, { columns, rows });
+      const screen = await openScreen(path, { columns, rows });
       const isSplit = rows > 10;
       await screen.press(isSplit ? 'xJ' : '<enter>xJ');
       expect(screen.state.detailTop).toBe(1);
