@@ -59,7 +59,9 @@ import {
   findLeaderReport,
   findLeaderUrl,
   findReportedMemberUrls,
+  getFirstContactGraceMs,
   getHighestAppliedIndex,
+  isOneCluster,
   listNodesBelowLevel,
   requireClientAccepted,
   type ServerReport,
@@ -138,6 +140,8 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
   /** The surveys in progress, by rounded timeout. */
   readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
+  /** Whether the caller gave a cluster id, or a survey found only one cluster. Until then, a mix is an error. */
+  #isClusterSettled: boolean;
   #session: ClientSession | undefined;
   #machineName: string | undefined;
   /**
@@ -153,6 +157,7 @@ class HttpClient extends Coordinator implements RaftClient {
     const bootMs = process.platform === 'linux' ? () => uptime() * 1_000 : undefined;
     super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = servers;
+    this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
       maxSockets: CLIENT_CONNECTIONS_MAX,
@@ -464,10 +469,10 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Fetches every status, and updates the members, the applied index and the machine. */
   async #runSurvey(timeoutMs: number): Promise<SurveyResult> {
-    // Unless the caller gave a cluster id, the client learns it from the first response.
-    const isFirstContact = this.#agents.expectedCluster?.isKnown === false;
+    const isFirstContact = !this.#isClusterSettled;
+    const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const configuredReports = await surveyServers(this.#servers, fetchReport, { isFirstContact });
+    const configuredReports = await surveyServers(this.#servers, fetchReport, graceMs);
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
     const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;
@@ -475,6 +480,7 @@ class HttpClient extends Coordinator implements RaftClient {
       ? configuredReports
       : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
     const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
+    this.#isClusterSettled ||= isOneCluster(reports);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
     this.#machineName = findMachineName(reports) ?? this.#machineName;

@@ -10,6 +10,7 @@ import {
   computeResponseCounts,
   fetchServerReport,
   findReportedMemberUrls,
+  getFirstContactGraceMs,
   surveyServers,
   throwIfNotRetryable,
 } from './survey.ts';
@@ -41,7 +42,8 @@ export async function* fetchClusterSnapshot(
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
       const isFirstContact = agents.expectedCluster?.isKnown === false;
-      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, { isFirstContact });
+      const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
+      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, graceMs);
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;

@@ -33,17 +33,21 @@ export type ServerReport =
       readonly error: RaftError;
     };
 
-/** How long a client that does not know its cluster yet waits for the last servers, which may belong to another. */
-const FIRST_CONTACT_GRACE_MS = 100;
+const FIRST_CONTACT_GRACE_MS_MAX = 100;
+
+/** Returns how long a new client waits for its slowest servers, which may belong to another cluster. */
+export function getFirstContactGraceMs(timeoutMs: number): number {
+  return Math.min(FIRST_CONTACT_GRACE_MS_MAX, timeoutMs / 5);
+}
 
 /**
- * Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay, or
- * `FIRST_CONTACT_GRACE_MS` on first contact. `fetchReport` must have its own timeout, and never reject.
+ * Queries all servers in parallel. Resolves at most `graceMs` after a majority and the leader have responded, so it
+ * does not wait for a hung server. `fetchReport` must have its own timeout, and never reject.
  */
 export function surveyServers(
   servers: readonly string[],
   fetchReport: (server: string) => Promise<ServerReport>,
-  { isFirstContact = false } = {},
+  graceMs = 0,
 ): Promise<readonly ServerReport[]> {
   return new Promise((resolve) => {
     const reports: ServerReport[] = [];
@@ -57,8 +61,8 @@ export function surveyServers(
         reports.push(report);
         const responderCount = reports.filter(({ type }) => type !== 'silent').length;
         const canResolveEarly = responderCount * 2 > servers.length && findLeaderReport(reports) !== undefined;
-        if (reports.length === servers.length || (canResolveEarly && !isFirstContact)) finish();
-        else if (canResolveEarly) graceTimer ??= setTimeout(finish, FIRST_CONTACT_GRACE_MS);
+        if (reports.length === servers.length || (canResolveEarly && graceMs === 0)) finish();
+        else if (canResolveEarly) graceTimer ??= setTimeout(finish, graceMs);
       });
     }
   });
@@ -66,7 +70,7 @@ export function surveyServers(
 
 /**
  * Throws if a retry would not help: no process listens at any address, or most servers belong to another cluster. If
- * the client did not know its cluster id before this survey (`isFirstContact`), any mix of clusters is an error.
+ * the client had not settled on a cluster before this survey (`isFirstContact`), any mix of clusters is an error.
  */
 export function throwIfNotRetryable(
   reports: readonly ServerReport[],
@@ -77,8 +81,8 @@ export function throwIfNotRetryable(
   const otherClusterReports = reports.filter(isFromOtherCluster);
   const [otherClusterReport] = otherClusterReports;
   if (otherClusterReport === undefined) return;
-  if (otherClusterReports.length * 2 > reports.length) throw otherClusterReport.error;
   if (isFirstContact) assertOneCluster(reports);
+  if (otherClusterReports.length * 2 > reports.length) throw otherClusterReport.error;
 }
 
 function findAllDownError(reports: readonly ServerReport[], nodeCount: number): RaftError | undefined {
@@ -120,6 +124,11 @@ export function assertOneCluster(reports: readonly ServerReport[]): void {
       `${sameClusterReport.server} and ${otherClusterReport.server} belong to different clusters. Nothing was changed.`,
       { suggestions: ['Specify nodes of a single cluster.'] },
     );
+}
+
+/** Whether some server returned a status, and none belongs to another cluster. */
+export function isOneCluster(reports: readonly ServerReport[]): boolean {
+  return collectStatuses(reports).length > 0 && !reports.some(isFromOtherCluster);
 }
 
 function isFromOtherCluster(report: ServerReport): report is Extract<ServerReport, { type: 'no-status' }> {

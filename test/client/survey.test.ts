@@ -3,6 +3,7 @@ import {
   assertOneCluster,
   computeResponseCounts,
   findClientRejection,
+  getFirstContactGraceMs,
   type ServerReport,
   surveyServers,
 } from '../../src/client/survey.ts';
@@ -49,25 +50,26 @@ describe('the turnout', () => {
 
 describe('a survey in which the leader and a majority respond at once', () => {
   /** Returns the servers that are in the result, if the last one responds after `delayMs`. */
-  async function survey(delayMs: number, isFirstContact: boolean): Promise<readonly string[]> {
+  async function survey(delayMs: number, graceMs: number): Promise<readonly string[]> {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const fetchReport = async (server: string): Promise<ServerReport> => {
       if (server === 'c') await new Promise((resolve) => setTimeout(resolve, delayMs));
       return { server, type: 'status', status: statusOf(server === 'a' ? '1' : '2') };
     };
-    const reports = surveyServers(['a', 'b', 'c'], fetchReport, { isFirstContact });
+    const reports = surveyServers(['a', 'b', 'c'], fetchReport, graceMs);
     await vi.runAllTimersAsync();
     return (await reports).map(({ server }) => server);
   }
 
   it('waits for a slower server on first contact, because it may belong to another cluster', async () => {
-    expect(await survey(20, true)).toEqual(['a', 'b', 'c']);
+    expect(await survey(20, getFirstContactGraceMs(1_000))).toEqual(['a', 'b', 'c']);
   });
 
-  it('does not wait for a hung server, or once the cluster is known', async () => {
-    expect(await survey(1_000, true)).toEqual(['a', 'b']);
-    expect(await survey(20, false)).toEqual(['a', 'b']);
+  it('does not wait for a hung server, or beyond a part of a short timeout, or once the cluster is known', async () => {
+    expect(await survey(200, getFirstContactGraceMs(60_000))).toEqual(['a', 'b']);
+    expect(await survey(20, getFirstContactGraceMs(80))).toEqual(['a', 'b']);
+    expect(await survey(20, 0)).toEqual(['a', 'b']);
   });
 });
 
