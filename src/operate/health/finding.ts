@@ -20,10 +20,11 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 /**
  * A next step for the user: plain text, or the arguments of a `raft` command. `fallbackText` replaces the command if
  * it cannot be used: `localClusterArgs` need a local cluster, and `authorityArgs` need the directory of the
- * certificate authority, which is appended to them.
+ * certificate authority, which is appended to them. `nonLocalText` is omitted for a local cluster.
  */
 export type Suggestion =
   | string
+  | { readonly nonLocalText: string }
   | { readonly localClusterArgs: string; readonly fallbackText: string }
   | { readonly authorityArgs: string; readonly fallbackText: string };
 

@@ -47,8 +47,9 @@ export interface ProbeFailure {
   readonly stopCause?: string | undefined;
   /** The id of the node that responded instead of the expected one. */
   readonly responderId?: string;
-  /** The commit index of that node, if it belongs to another cluster. */
-  readonly responderCommitIndex?: number;
+  /** Whether the node that responded instead has never committed an entry. */
+  readonly isResponderNew?: boolean;
+  readonly hasResponderLeader?: boolean;
   /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];
 }
@@ -328,11 +329,12 @@ function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
 /** Turns a report into a failure if it is from another cluster. */
 function rejectOtherCluster(response: ProbeResult['response'], clusterId: string | undefined): ProbeResult['response'] {
   if (response.type !== 'report' || response.report.status.clusterId === clusterId) return response;
-  const { id, name, pid, clusterId: otherClusterId, commitIndex } = response.report.status;
+  const { id, name, pid, clusterId: otherClusterId, commitIndex, leaderId } = response.report.status;
   return {
     type: 'foreign',
     responderId: id,
-    responderCommitIndex: commitIndex,
+    isResponderNew: commitIndex === 0,
+    hasResponderLeader: leaderId !== null,
     reason: `a node of the cluster ${otherClusterId} answers there: ${name || `node ${id}`}, process ${pid}`,
   };
 }

@@ -10,13 +10,7 @@ import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
-import {
-  hasProbeFailure,
-  isRunning,
-  type NodeWithReport,
-  type Observation,
-  type ObservedNode,
-} from '../observation.ts';
+import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
@@ -31,7 +25,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   }
   // If neither our nodes nor the foreign ones have ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted =
-    foreignNodes.every(({ probeFailure }) => probeFailure?.responderCommitIndex === 0) &&
+    foreignNodes.every(({ probeFailure }) => probeFailure?.isResponderNew === true) &&
     respondingNodes.every(({ report }) => report.status.commitIndex === 0);
   if (leader === null && haveNeverCommitted) {
     const message = `${formatNodeNames([...respondingNodes, ...foreignNodes])} were started with different --peers, so they do not form a cluster.`;
@@ -43,13 +37,18 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they reject each other's connections.`;
   const leaderNode = respondingNodes.find(({ report }) => report === leader);
+  const ledNode = otherClusterNodes.find(({ probeFailure }) => probeFailure?.hasResponderLeader);
+  // Neither more nodes nor a higher index show which cluster to keep: a recovered node is alone, and a restore of an
+  // old backup raises the index. So offer a rejoin to each cluster that has a leader.
   const suggestions = [
     `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
-    ...suggestKeepingOtherCluster(otherClusterNodes, respondingNodes),
+    ...(ledNode === undefined
+      ? []
+      : [{ nonLocalText: 'Find out which cluster has your data: read from each, with only one address in --server.' }]),
     // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
-    ...(leaderNode === undefined
-      ? RESTORE_ONCE_SUGGESTIONS
-      : otherClusterNodes.map((node) => suggestRejoin(node, leaderNode.url))),
+    ...(leaderNode === undefined ? [] : otherClusterNodes.map((node) => suggestRejoin(node, leaderNode))),
+    ...(ledNode === undefined ? [] : respondingNodes.map((node) => ({ nonLocalText: formatRejoin(node, ledNode) }))),
+    ...(leaderNode === undefined ? RESTORE_ONCE_SUGGESTIONS : []),
   ];
   return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions }];
 }
@@ -59,29 +58,15 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   'raft snapshot restore --help',
 ];
 
-/** The cluster with more nodes need not be the one with the data: after a recovery, that one has a single node. */
-function suggestKeepingOtherCluster(
-  otherClusterNodes: readonly ObservedNode[],
-  respondingNodes: readonly NodeWithReport[],
-): readonly Suggestion[] {
-  const commitIndex = Math.max(...respondingNodes.map(({ report }) => report.status.commitIndex));
-  const ahead = otherClusterNodes.find(({ probeFailure }) => (probeFailure?.responderCommitIndex ?? 0) > commitIndex);
-  if (ahead === undefined) return [];
-  const names = formatNodeNames(respondingNodes);
-  return [
-    `${ahead.name} is at index ${ahead.probeFailure?.responderCommitIndex}, and ${names} only at ${commitIndex}. Check which cluster has your data before you move any aside.`,
-    {
-      localClusterArgs: `status --server ${ahead.url}   # shows the other cluster`,
-      fallbackText: `raft node rejoin --data-dir DIR --server ${ahead.url}   # if ${ahead.name} has it, as after raft recover: stop ${names}, and run this on each`,
-    },
-  ];
+function suggestRejoin(node: ObservedNode, target: ObservedNode): Suggestion {
+  return {
+    localClusterArgs: `node rejoin ${node.name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
+    fallbackText: formatRejoin(node, target),
+  };
 }
 
-function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
-  return {
-    localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
-    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # if nobody uses the other cluster, stop ${name} and run this on its host: moves its data aside, and resyncs from the others`,
-  };
+function formatRejoin({ name }: ObservedNode, target: ObservedNode): string {
+  return `raft node rejoin --data-dir DIR --server ${target.url}   # to keep the data of ${target.name}: stop ${name} and run this on its host, which moves its data aside`;
 }
 
 /**

@@ -30,14 +30,15 @@ export function runRules<Rule>(
     code,
     message,
     nodes: nodes.map(({ name }) => name),
-    suggestions: suggestions.map((each) => formatSuggestion(each, context)),
+    suggestions: suggestions.flatMap((each) => formatSuggestion(each, context) ?? []),
     ...(delayMs === undefined ? {} : { delayMs }),
   }));
 }
 
 /** Builds a suggested `raft` command, or its fallback text if it needs a local cluster or a CA and there is none. */
-function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
+function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string | undefined {
   if (typeof suggestion === 'string') return suggestion;
+  if ('nonLocalText' in suggestion) return isLocal ? undefined : suggestion.nonLocalText;
   if ('localClusterArgs' in suggestion)
     return isLocal ? `raft ${suggestion.localClusterArgs}` : suggestion.fallbackText;
   const { authorityArgs, fallbackText } = suggestion;

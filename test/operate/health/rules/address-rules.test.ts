@@ -125,29 +125,47 @@ it('two names that lead to the same node do not hide the other one', () => {
 describe('a node of another cluster at its own address', () => {
   const other = { 3: { status: { clusterId: 'b' } } } as const;
 
-  it('copies the data of the others, if they have a leader', () => {
+  it('copies the data of the others, or they copy its data', () => {
     const found = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(found[0]).toMatchObject({
       code: 'other-cluster',
       nodes: ['node3'],
       suggestions: [
         expect.stringMatching(/^ss -ltnp /),
+        expect.stringMatching(/^Find out which cluster has your data/),
         expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-1 /),
+        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
+        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
       ],
     });
   });
 
-  it.each([
-    ['a leader', {}],
-    ['no leader', { role: 'candidate', leaderId: null } as const],
-  ])('may be the one to keep if it has more entries than the others, which have %s', (_, state) => {
-    const behind = { status: { ...state, commitIndex: 1 } };
-    const answers = threeNodes({ 1: behind, 2: behind, 3: { status: { clusterId: 'b', commitIndex: 800 } } });
-    const [problem] = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
-    expect(problem?.suggestions.slice(1, 3)).toEqual([
-      expect.stringContaining('node3 is at index 800, and node1 and node2 only at 1.'),
-      expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 .* stop node1 and node2,/),
-    ]);
+  /** Returns each suggested rejoin as `NODE > TARGET`. */
+  function listRejoins(changes: Parameters<typeof threeNodes>[0]): readonly string[] {
+    const [problem] = diagnose(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: false });
+    const pattern = /--server http:\/\/node-(\d) .* to keep the data of node\1: stop node(\d)/;
+    return (problem?.suggestions ?? []).flatMap((line) => {
+      const [, target, node] = pattern.exec(line) ?? [];
+      return node === undefined ? [] : `${node} > ${target}`;
+    });
+  }
+
+  it.each([1, 2 ** 32])(
+    'may be the one to keep if it has a leader, whether or not index %d is higher',
+    (commitIndex) => {
+      expect(listRejoins({ 3: { status: { clusterId: 'b', commitIndex } } })).toEqual(['3 > 1', '1 > 3', '2 > 3']);
+    },
+  );
+
+  it('is joined only if it has a leader, and joins only a cluster that has one', () => {
+    const alone = { status: { role: 'candidate', leaderId: null } } as const;
+    expect(listRejoins({ 3: { status: { ...alone.status, clusterId: 'b' } } })).toEqual(['3 > 1']);
+    expect(listRejoins({ 1: alone, 2: alone, ...other })).toEqual(['1 > 3', '2 > 3']);
+  });
+
+  it('is never joined by the nodes of a local cluster', () => {
+    const [problem] = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
+    expect(problem?.suggestions.slice(1)).toEqual([expect.stringMatching(/^raft node rejoin node3 /)]);
   });
 
   it('was started with other --peers, if none of them ever had a leader', () => {
