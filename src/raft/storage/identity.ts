@@ -131,7 +131,7 @@ async function requireInitializable(disk: Disk, options: DirectoryOptions): Prom
       suggestions: [
         'Restore the data directory, if it was moved or not mounted.',
         `${suggestRejoin(directory)}   # in a local cluster`,
-        `Elsewhere, remove node ${identity.id} from the cluster. Then start it with --join, and without --peers and --established.`,
+        `Elsewhere, remove node ${identity.id} from the cluster. Then start it with --listen and --join instead of --peers and --established.`,
       ],
     },
   );

@@ -88,6 +88,8 @@ it.each(['--listen', '--advertise'])(
     const result = await raft(['node', 'run', '--established', '--data-dir', dataDir, '--id', '1', flag, value]);
 
     expect(result).toMatchObject({ code: 65, stderr: expect.stringContaining('raft node rejoin') });
-    expect(result.stderr).toContain('Elsewhere, remove node 1 from the cluster. Then start it with --join');
+    expect(result.stderr).toContain(
+      'Elsewhere, remove node 1 from the cluster. Then start it with --listen and --join',
+    );
   },
 );
