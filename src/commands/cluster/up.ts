@@ -98,7 +98,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const snapshot =
       flags.restore === undefined
         ? undefined
-        : await loadSnapshotArgument(flags.restore, flags, this.note).catch(rethrowWithoutSnapshotAdvice);
+        : await loadSnapshotArgument(flags.restore, flags, this.note).catch(askForMachineIfNeeded);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
     const preparedCluster = await prepareCluster({
@@ -203,7 +203,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
 }
 
 /** `MachineNeededError` offers the nearest snapshot instead of `--machine`, but the nodes need the machine anyway. */
-async function rethrowWithoutSnapshotAdvice(error: unknown): Promise<never> {
+async function askForMachineIfNeeded(error: unknown): Promise<never> {
   const { MachineNeededError } = await import('../../operate/backup/files.ts');
   if (!(error instanceof MachineNeededError)) throw error;
   const owner = describeMachine(getSnapshotMachineName(error.snapshot));
