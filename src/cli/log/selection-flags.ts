@@ -43,7 +43,7 @@ export const selectionFlags = {
   term: uint64Flag({ description: 'Only entries from this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
     description:
-      'Only entries of this kind, or with this operation. Commands that are safe to retry have kind "session". Can be repeated.',
+      'Only entries of this kind, or with this operation. "session" selects commands that are safe to retry. Can be repeated.',
     helpValue: 'KIND',
     options: [...ENTRY_KINDS, ...SELECTABLE_OPERATIONS.keys()],
     multiple: true,

@@ -11,9 +11,9 @@ export class BackupVerify extends BaseCommand {
   static override summary = 'Verify a backup by replaying it.';
 
   static override description =
-    prose`Replays all entries, and compares the result with later snapshots and with the state hashes that the nodes
-reported. Works offline. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are
-listed as missing, but do not count as damage.`;
+    prose`Compares the replayed state with later snapshots and with the state hashes that the nodes reported. Works
+offline. The exit code is 65 if a file is damaged or lost. Entries that the backup never received are listed as missing,
+but do not count as damage.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 

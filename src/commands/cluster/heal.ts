@@ -13,7 +13,7 @@ const RECONNECT_TIMEOUT_MS = 2_500;
 export class ClusterHeal extends BaseCommand {
   static override summary = 'Heal a network partition in a local cluster.';
 
-  static override description = prose`Also removes any network faults left behind by a killed raft chaos.`;
+  static override description = prose`Also removes any network faults that remain if raft chaos was killed.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 

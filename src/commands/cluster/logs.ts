@@ -13,8 +13,7 @@ const LINES_MAX = 100_000;
 export class ClusterLogs extends BaseCommand {
   static override summary = 'Show the output of the local nodes in chronological order.';
 
-  static override description =
-    prose`This is what the node processes print. To see the replicated log, use raft log inspect.`;
+  static override description = prose`To see the replicated log instead, use raft log inspect.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',

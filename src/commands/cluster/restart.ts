@@ -30,7 +30,7 @@ leader restarts last. The nodes come back on this version of raft, so this is al
     timeout: secondsFlag({
       description: `How long to wait for each node to be safe to stop, and to catch up. Default: ${DEFAULT_TIMEOUT_MS / 1_000}.`,
     }),
-    machine: createMachineFlag('Upgrade to this state machine file. Later starts use it too.'),
+    machine: createMachineFlag('Upgrade to this state machine file, and save it for future runs.'),
     ...dirFlags,
   };
 

@@ -11,7 +11,8 @@ export class ClusterStart extends BaseCommand {
   static override summary = 'Start stopped nodes in a local cluster.';
 
   static override description =
-    prose`Starts the nodes in the background, and returns once they respond, without waiting for a leader. Skips running and removed nodes, but naming a removed node is an error.`;
+    prose`The nodes run in the background. The command returns once they respond, without waiting for a leader. Skips
+running and removed nodes, but naming a removed node is an error.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2 node3'];
 

@@ -80,7 +80,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     }),
     detach: Flags.boolean({ char: 'd', description: 'Run the nodes in the background.' }),
     machine: createMachineFlag(
-      `A built-in state machine, or your state machine file. Later starts use it too. Default: ${CLUSTER_DEFAULTS.machine}.`,
+      `A built-in state machine, or your state machine file. Saved for future runs. Default: ${CLUSTER_DEFAULTS.machine}.`,
     ),
   };
 

@@ -15,7 +15,7 @@ export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';
 
   static override description =
-    prose`Prints each change exactly once and in log order, even if nodes fail. A line shows the log index, put or
+    prose`Prints each change exactly once and in log order, even if nodes fail. Each line shows the log index, put or
 delete, the key and the value. Changes from one transaction share an index. Runs until you press Ctrl-C; --timeout
 limits only how long the watch may take to start. The exit code is 3 if the history no longer goes back to --from.`;
 

@@ -41,10 +41,10 @@ export class NodeRejoin extends MembershipCommand {
   static override summary = 'Rebuild a node that has lost data, by removing it and adding it back.';
 
   static override description =
-    prose`Use this if a node's data is damaged, missing, or restored from an older copy. The old files are moved into
-a subdirectory, and the node votes again once it has caught up with the log. Name a node in the local cluster, or run
-the command on the node's host with --data-dir. A node that is not part of a local cluster then runs in the
-foreground.`;
+    prose`Use this if a node's data is damaged, restored from an older copy, or (in a local cluster) missing. The old
+files are moved into a subdirectory, and the node votes again once it has caught up with the log. Name a node in the
+local cluster, or run the command on the node's host with --data-dir. A node that is not part of a local cluster then
+runs in the foreground.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',

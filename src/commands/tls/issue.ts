@@ -34,7 +34,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     '<%= config.bin %> <%= command.id %> prometheus --role read --token',
   ];
 
-  static override args = { name: optionalArgument('Name of a person or a program.') };
+  static override args = { name: optionalArgument('Name of a person or program.') };
 
   static override flags = {
     role: Flags.option({
