@@ -37,17 +37,10 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they reject each other's connections.`;
   const leaderNode = respondingNodes.find(({ report }) => report === leader);
-  const ledNode = otherClusterNodes.find(({ probeFailure }) => probeFailure?.hasResponderLeader);
-  // Neither more nodes nor a higher index show which cluster to keep: a recovered node is alone, and a restore of an
-  // old backup raises the index. So offer a rejoin to each cluster that has a leader.
   const suggestions = [
     `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
-    ...(ledNode === undefined
-      ? []
-      : [{ nonLocalText: 'Find out which cluster has your data: read from each, with only one address in --server.' }]),
-    // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
-    ...(leaderNode === undefined ? [] : otherClusterNodes.map((node) => suggestRejoin(node, leaderNode))),
-    ...(ledNode === undefined ? [] : respondingNodes.map((node) => ({ nonLocalText: formatRejoin(node, ledNode) }))),
+    ...suggestRejoins(respondingNodes, leaderNode, otherClusterNodes),
+    // Restoring all nodes of a cluster that has a leader would undo the writes since the backup.
     ...(leaderNode === undefined ? RESTORE_ONCE_SUGGESTIONS : []),
   ];
   return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions }];
@@ -57,6 +50,31 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   'Was a backup restored on each host? Restore it only once, and copy one directory to each node:',
   'raft snapshot restore --help',
 ];
+
+/**
+ * Offers a rejoin to each cluster that has a leader. Neither its size nor its index shows which one to keep: a recovered
+ * node is alone, and restoring an old backup raises the index. A local cluster is always the one to keep.
+ */
+function suggestRejoins(
+  ownNodes: readonly ObservedNode[],
+  ownLeader: ObservedNode | undefined,
+  otherNodes: readonly ObservedNode[],
+): readonly Suggestion[] {
+  const otherTarget = otherNodes.find(({ probeFailure }) => probeFailure?.hasResponderLeader);
+  if (ownLeader === undefined && otherTarget === undefined) return [];
+  const leaderless = ownLeader === undefined ? ownNodes : otherTarget === undefined ? otherNodes : [];
+  const checks = [
+    'Find out which cluster has your data: read from each with --stale, and only one address in --server.',
+    ...(leaderless.length === 0
+      ? []
+      : [`To keep the data of ${formatNodeNames(leaderless)}, first start or recover that cluster: it has no leader.`]),
+  ];
+  return [
+    ...checks.map((nonLocalText) => ({ nonLocalText })),
+    ...(ownLeader === undefined ? [] : otherNodes.map((node) => suggestRejoin(node, ownLeader))),
+    ...(otherTarget === undefined ? [] : ownNodes.map((node) => ({ nonLocalText: formatRejoin(node, otherTarget) }))),
+  ];
+}
 
 function suggestRejoin(node: ObservedNode, target: ObservedNode): Suggestion {
   return {

@@ -163,6 +163,15 @@ describe('a node of another cluster at its own address', () => {
     expect(listRejoins({ 1: alone, 2: alone, ...other })).toEqual(['1 > 3', '2 > 3']);
   });
 
+  it('is not the only choice if the others lack a leader, because they may have the data', () => {
+    const alone = { status: { role: 'candidate', leaderId: null } } as const;
+    const answers = threeNodes({ 1: alone, 2: alone, ...other });
+    const [problem] = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
+    expect(problem?.suggestions.join('\n')).toMatch(
+      /--stale.*To keep the data of node1 and node2, first .*node rejoin/s,
+    );
+  });
+
   it('is never joined by the nodes of a local cluster', () => {
     const [problem] = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
     expect(problem?.suggestions.slice(1)).toEqual([expect.stringMatching(/^raft node rejoin node3 /)]);
