@@ -122,7 +122,7 @@ export function assertOneCluster(reports: readonly ServerReport[]): void {
     throw new RaftError(
       'configuration',
       `${sameClusterReport.server} and ${otherClusterReport.server} belong to different clusters. Nothing was changed.`,
-      { suggestions: ['Specify nodes of a single cluster.'] },
+      { suggestions: ['Specify nodes of a single cluster.', 'raft status   # helps to choose one'] },
     );
 }
 
