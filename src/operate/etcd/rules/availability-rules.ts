@@ -315,6 +315,6 @@ export const findUnstartedMembers: EtcdRule = (observation, { etcdctl }) =>
       suggestions: [
         'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:',
         etcdctl(pickCommandTarget(observation), `member remove ${member.id}`),
-        'If it exits with "permanently removed", its data is from an earlier member. Move that aside first.',
+        'If etcd logs "permanently removed" at startup, move its data directory aside: it is from an earlier member.',
       ],
     }));
