@@ -1,4 +1,8 @@
-import { expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
@@ -18,4 +22,20 @@ it('a new client refuses servers of different clusters, however often it is retr
 
   for (let attempt = 0; attempt < 3; attempt++)
     await expect(client.command('put a 1')).rejects.toThrow('belong to different clusters');
+});
+
+it('a new client waits for a slower server before it writes to the majority', async () => {
+  const slow = createServer((_, response) => {
+    void delay(200).then(() => response.writeHead(200, { 'raft-cluster-id': 'cluster-b' }).end('{}'));
+  }).listen(0, '127.0.0.1');
+  await once(slow, 'listening');
+  closing.push(() => slow.close());
+  const majority = await Promise.all(['cluster-a', 'cluster-a'].map(startLeader));
+  const servers = [...majority, `http://127.0.0.1:${(slow.address() as AddressInfo).port}`];
+  // With the client's timers frozen, its wait cannot expire, however busy the host is.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  closing.push(() => vi.useRealTimers());
+  using client = createClient({ servers, timeoutMs: 60_000, serverTimeoutMs: 60_000 });
+
+  await expect(client.command('put a 1')).rejects.toMatchObject({ code: 'configuration' });
 });
