@@ -25,6 +25,7 @@ it('a new client refuses servers of different clusters, however often it is retr
 });
 
 it('a new client waits for a slower server before it writes to the majority', async () => {
+  // The delay only puts this response last. The test passes with any delay, because the client's wait never expires.
   const slow = createServer((_, response) => {
     void delay(200).then(() => response.writeHead(200, { 'raft-cluster-id': 'cluster-b' }).end('{}'));
   }).listen(0, '127.0.0.1');
@@ -32,7 +33,7 @@ it('a new client waits for a slower server before it writes to the majority', as
   closing.push(() => slow.close());
   const majority = await Promise.all(['cluster-a', 'cluster-a'].map(startLeader));
   const servers = [...majority, `http://127.0.0.1:${(slow.address() as AddressInfo).port}`];
-  // With the client's timers frozen, its wait cannot expire, however busy the host is.
+  // `delay` is not affected, because it does not use the global timers.
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   closing.push(() => vi.useRealTimers());
   using client = createClient({ servers, timeoutMs: 60_000, serverTimeoutMs: 60_000 });

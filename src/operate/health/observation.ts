@@ -49,6 +49,7 @@ export interface ProbeFailure {
   readonly responderId?: string;
   /** Whether the node that responded instead has never committed an entry. */
   readonly isResponderNew?: boolean;
+  /** Whether the node that responded instead knows a leader in its own cluster. */
   readonly hasResponderLeader?: boolean;
   /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];

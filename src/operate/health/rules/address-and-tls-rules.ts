@@ -52,8 +52,8 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
 ];
 
 /**
- * Offers a rejoin to each cluster that has a leader. Neither its size nor its index shows which one to keep: a recovered
- * node is alone, and restoring an old backup raises the index. A local cluster is always the one to keep.
+ * Offers a rejoin to each cluster that has a leader. Neither size nor index shows which one to keep: a recovered node
+ * is alone, and restoring an old backup raises the index. A local cluster is always the one to keep.
  */
 function suggestRejoins(
   ownNodes: readonly ObservedNode[],
