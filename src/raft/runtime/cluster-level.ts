@@ -128,7 +128,10 @@ export class ClusterLevel {
     if (this.current >= level) return { level: this.current, isRaised: false };
     // A member may have just been stopped or replaced, so wait for a fresh `Hello` from each.
     const startedAtMs = clock.nowMs();
-    await pollUntil(clock, () => this.#findUpgradeBlocker(level, startedAtMs) === undefined, HELLO_TIMEOUT_MS);
+    const canRaise = () => !this.#isRaising && this.#findUpgradeBlocker(level, startedAtMs) === undefined;
+    await pollUntil(clock, () => this.current >= level || canRaise(), HELLO_TIMEOUT_MS);
+    // A new cluster may have raised its level during the wait.
+    if (this.current >= level) return { level: this.current, isRaised: false };
     const blocker = this.#findUpgradeBlocker(level, startedAtMs);
     if (blocker !== undefined) throw blocker;
     await this.#propose({ kind: 'level', timeMs: clock.wallMs(), level }, limits);

@@ -81,6 +81,19 @@ describe('a cluster that is upgraded node by node', () => {
     expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
   });
 
+  it('raises the level once if a new cluster is asked to while its first leader does', async () => {
+    const leader = await start(1, () => NEXT_RELEASE);
+    expect(getNodeStatus(leader)?.level).toBe(0);
+
+    expect(await outcomeOf(cluster, serverOf(leader).finishUpgrade())).toEqual({
+      level: NEXT_RELEASE,
+      isRaised: false,
+    });
+
+    await cluster.clock.run(cluster.clock.nowMs() + 10_000);
+    expect(getNodeStatus(leader)?.lastIndex).toBe(2);
+  });
+
   it('can go back until somebody finishes the upgrade', async () => {
     const first = await nextLeader(cluster);
     for (const node of cluster.nodes) if (node !== first) await restart(node, NEXT_RELEASE);
