@@ -38,7 +38,7 @@ function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
 
-type UpgradeOverview = Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>;
+type UpgradeOverview = Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader' | 'cutLinks'>;
 
 /** Whether the nodes run different versions of raft or of their machine, or new features are not enabled yet. */
 export function isUpgrading({ nodes, upgrade, leader }: UpgradeOverview): boolean {
@@ -53,7 +53,8 @@ export function describeUpgrade(overview: UpgradeOverview): readonly string[] {
   return [...(missing === undefined ? [] : [note]), ...describeVersions(overview)];
 }
 
-function describeVersions({ nodes, upgrade, leader }: UpgradeOverview): readonly string[] {
+function describeVersions(overview: UpgradeOverview): readonly string[] {
+  const { nodes, upgrade, leader } = overview;
   const { level, levelMax, heldBackBy } = upgrade;
   const namesByVersion = [...groupNamesByVersion(nodes)];
   if (namesByVersion.length === 0) return [];
@@ -68,22 +69,27 @@ function describeVersions({ nodes, upgrade, leader }: UpgradeOverview): readonly
   ].join('; ');
   // New features cannot be enabled without a leader.
   if (level === levelMax || leader === null) return [`${versionText}.`];
-  if (heldBackBy.length > 0) {
-    const notUpgraded = heldBackBy.filter((name) => !unresponsiveNames.includes(name));
-    const unknownVersion = heldBackBy.filter((name) => unresponsiveNames.includes(name));
-    const formatCondition = (names: readonly string[], singular: string, plural: string) =>
-      names.length === 0 ? [] : [`${names.join(', ')} ${pluralizeNoun(names.length, singular, plural)}`];
-    const conditions = [
-      ...formatCondition(notUpgraded, 'runs the new version', 'run the new version'),
-      ...formatCondition(unknownVersion, 'answers', 'answer'),
-    ];
-    return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
-  }
+  const notUpgraded = heldBackBy.filter((name) => !unresponsiveNames.includes(name));
+  const unknownVersion = heldBackBy.filter((name) => unresponsiveNames.includes(name));
+  const formatCondition = (names: readonly string[], singular: string, plural: string) =>
+    names.length === 0 ? [] : [`${names.join(', ')} ${pluralizeNoun(names.length, singular, plural)}`];
+  const conditions = [
+    ...formatCondition(notUpgraded, 'runs the new version', 'run the new version'),
+    ...formatCondition(unknownVersion, 'answers', 'answer'),
+    ...formatCondition(listCutOffFromLeader(overview), 'reaches the leader', 'reach the leader'),
+  ];
+  if (conditions.length > 0) return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   return [
     // All members support a higher level: after an upgrade, or if the first leader failed before it raised the level.
     `${versionText}. Its new features are still off:`,
     '  raft upgrade finish   # turns them on; cannot be undone',
   ];
+}
+
+/** Names the members that the leader cannot hear from: it hears from a member if either can connect to the other. */
+function listCutOffFromLeader({ nodes, leader, cutLinks = [] }: UpgradeOverview): readonly string[] {
+  const isCut = (from: string | null, to: string | null) => cutLinks.some((cut) => cut.from === from && cut.to === to);
+  return nodes.filter(({ id, part }) => part !== 'removed' && isCut(id, leader) && isCut(leader, id)).map(getNodeLabel);
 }
 
 function groupNamesByVersion(nodes: readonly NodeOverview[]): ReadonlyMap<string, readonly string[]> {

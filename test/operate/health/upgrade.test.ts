@@ -20,6 +20,20 @@ it('names the nodes that keep new features off: old ones, and those that do not 
   ]);
 });
 
+it('does not suggest finishing the upgrade while a member is cut off from the leader', () => {
+  const upgraded = { status: { version: '2.0.0', level: 0, levelMax: 1 } };
+  const answers = threeNodes({ 1: upgraded, 2: upgraded, 3: upgraded });
+  const describeWithCuts = (...links: readonly (readonly [from: number, to: number])[]) => {
+    const userCuts = links.map(([from, to]) => ({ from: `http://node-${from}`, to: `http://node-${to}` }));
+    const observation = buildObservation(answers, { knownNodes: KNOWN, userCuts }, 0);
+    return describeUpgrade(buildOverview(observation, { isLocal: true })).join('\n');
+  };
+
+  expect(describeWithCuts([1, 3], [3, 1])).toBe('Version 2.0.0. New features stay off until node3 reaches the leader.');
+  expect(describeWithCuts([1, 3])).toContain('raft upgrade finish');
+  expect(describeWithCuts([2, 3], [3, 2])).toContain('raft upgrade finish');
+});
+
 it('a node that has not been added says nothing about an upgrade', () => {
   const added = { status: { members: [], level: 0, levelMax: 1, role: 'follower', leaderId: null } } as const;
   const answers = threeNodes({ 1: added }).slice(0, 1);
