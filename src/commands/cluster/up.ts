@@ -33,7 +33,7 @@ import { clearLinkFaults } from '../../operate/local/link-faults.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
-import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { type ReadyCluster, raiseLevelOfNewCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
@@ -137,6 +137,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
+      if (!hasExistingData(cluster)) await this.#enableFeatures(cluster, ready.leader);
       await this.#printReady(cluster, ready, launchMode);
       // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
       if (launchMode === 'detached') this.#stopController.signal.throwIfAborted();
@@ -150,6 +151,16 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     }
   }
 
+  /** A failure here does not fail the start, because the cluster can serve without the features. */
+  async #enableFeatures(cluster: Cluster, leader: NodeStatus): Promise<void> {
+    try {
+      await raiseLevelOfNewCluster(cluster, leader);
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      this.note(this.rewriteSuggestedCommands('Some features may still be off. To enable them: raft upgrade finish'));
+    }
+  }
+
   async #printReady(cluster: Cluster, { leader, notFollowing }: ReadyCluster, launchMode: LaunchMode): Promise<void> {
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     const runningNodes = status.nodes.filter(({ state }) => state !== 'stopped');
@@ -157,16 +168,15 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const roles = new Map(
       runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
-    const hasExistingData = cluster.nodes.some(({ established }) => established);
     const isRestored = this.#restoreDescription !== undefined;
     this.printResult({ leader: leader.id, ...status }, () =>
       [
         renderClusterTable(status, roles),
-        ...(hasExistingData
+        ...(hasExistingData(cluster)
           ? [`The nodes started with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
         ...(isRestored ? [INDEX_JUMP_NOTICE] : []),
-        formatNextSteps(cluster, launchMode, hasExistingData),
+        formatNextSteps(cluster, launchMode),
       ].join('\n'),
     );
   }
@@ -225,11 +235,17 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
   return votingRights === 'learner' ? 'learner' : 'follower';
 }
 
-function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
+/** Whether any node had data when `cluster` was read, which is before the nodes are launched. */
+function hasExistingData({ nodes }: Cluster): boolean {
+  return nodes.some(({ established }) => established);
+}
+
+function formatNextSteps(cluster: Cluster, launchMode: LaunchMode): string {
+  const { dir, nodes } = cluster;
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
   const commands = [
-    ...listFirstRequests(machine, hasExistingData).map((request) => `${request}${dirFlag}`),
+    ...listFirstRequests(cluster).map((request) => `${request}${dirFlag}`),
     `raft status${dirFlag}`,
     `raft log inspect ${nodes[0]?.name}${dirFlag}`,
     ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
@@ -241,9 +257,10 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
   ].join('\n');
 }
 
-function listFirstRequests(machine: Cluster['machine'], hasExistingData: boolean): readonly string[] {
+function listFirstRequests(cluster: Cluster): readonly string[] {
+  const { machine } = cluster;
   // The sample write could overwrite one of the user's keys.
-  if (machine === 'kv' && hasExistingData) return ['raft kv list'];
+  if (machine === 'kv' && hasExistingData(cluster)) return ['raft kv list'];
   if (machine === 'kv') return ['raft kv put greeting hello', 'raft kv get greeting'];
   if (isBuiltInName(machine)) return ['raft command hello'];
   const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';

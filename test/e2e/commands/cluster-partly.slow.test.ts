@@ -1,8 +1,11 @@
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { TestCluster } from './cluster-runner.ts';
+import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
+import { startRaft } from './runner.ts';
 
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {
   await using cluster = await TestCluster.create();
@@ -53,4 +56,37 @@ it('a cluster starts without the node that has lost its data, and does not call 
     stdout: expect.stringMatching(/^node2 +stopped +- /m),
     stderr: expect.stringMatching(/^node2 exited with code 65 .*\n.*node2 is empty, but/),
   });
+});
+
+it('a new cluster has all features even if its first leader was replaced before the last node started', async () => {
+  await using cluster = await TestCluster.create();
+  const gate = join(dirname(cluster.dir), 'gate');
+  const preload = `${gate}.mjs`;
+  await writeFile(gate, '');
+  await writeFile(
+    preload,
+    `import { existsSync } from 'node:fs';
+    import { setTimeout as delay } from 'node:timers/promises';
+    while (process.argv.includes('--name=node3') && existsSync(${JSON.stringify(gate)})) await delay(20);`,
+  );
+  const up = startRaft(['cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--dir', cluster.dir], {
+    env: { NODE_OPTIONS: `--import=${preload}` },
+  });
+  onTestFinished(async () => void (await up.ended));
+  await eventually('the cluster is created', async () => existsSync(join(cluster.dir, 'cluster.json')));
+  await cluster.leader();
+  await cluster.put({ color: 'blue' });
+  const { term } = await cluster.leader();
+  using client = await cluster.connect();
+  await eventually('another node leads', async () => {
+    // On a busy machine, a transfer may take too long.
+    await client.transferLeadership(null).catch(() => {});
+    return (await cluster.leader()).term > term;
+  });
+  expect(await cluster.leader()).toMatchObject({ level: 0 });
+
+  await rm(gate);
+
+  expect(await up.ended).toMatchObject({ code: 0, stderr: '' });
+  expect(await cluster.leader()).toMatchObject({ level: LEVEL_MAX });
 });
