@@ -77,6 +77,11 @@ export class ClusterLevel {
     return this.#deps.core.options.levelMax;
   }
 
+  /** The limits for a proposal that no client waits for. */
+  get #backgroundLimits(): WaitLimits {
+    return { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
+  }
+
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
   onHello({ id, levelMax = 0, name, commands }: Hello): void {
     this.#peerVersions.set(id, { levelMax, name, commands, lastHelloAtMs: this.#deps.clock.nowMs() });
@@ -134,13 +139,13 @@ export class ClusterLevel {
     if (this.current >= level) return { level: this.current, isRaised: false };
     const blocker = this.#findUpgradeBlocker(level, startedAtMs);
     if (blocker !== undefined) throw blocker;
-    await this.#propose({ kind: 'level', timeMs: clock.wallMs(), level }, limits);
+    await this.#raise(limits);
     return { level: this.current, isRaised: true };
   }
 
   /** On a new cluster's first leader, raises the feature level once all members are running. */
   async raiseIfNewCluster(): Promise<void> {
-    const { core, clock } = this.#deps;
+    const { core } = this.#deps;
     const level = this.#levelMax;
     const isNewCluster = core.termStartIndex === FIRST_TERM_START_INDEX && !this.#hasSeenOlderVersion;
     const isReady = core.role === 'leader' && hasCommittedInOwnTerm(core) && isConfigurationCommitted(core);
@@ -152,9 +157,8 @@ export class ClusterLevel {
       this.#findUpgradeBlocker(level) !== undefined
     )
       return;
-    this.#isRaising = true;
-    await this.#proposeInBackground({ kind: 'level', timeMs: clock.wallMs(), level });
-    this.#isRaising = false;
+    // A timer calls this method again if the proposal fails.
+    await this.#raise(this.#backgroundLimits).catch(() => {});
   }
 
   /**
@@ -175,9 +179,20 @@ export class ClusterLevel {
     if (names.length > 0) void this.#proposeEnablement(commandSet.encodeEnablement(names));
   }
 
+  async #raise(limits: WaitLimits): Promise<void> {
+    this.#isRaising = true;
+    try {
+      await this.#propose({ kind: 'level', timeMs: this.#deps.clock.wallMs(), level: this.#levelMax }, limits);
+    } finally {
+      this.#isRaising = false;
+    }
+  }
+
   async #proposeEnablement(command: Uint8Array): Promise<void> {
     this.#isEnabling = true;
-    await this.#proposeInBackground({ kind: 'command', timeMs: this.#deps.clock.wallMs(), command });
+    const timeMs = this.#deps.clock.wallMs();
+    // A timer calls `enableCommands` again if the proposal fails.
+    await this.#propose({ kind: 'command', timeMs, command }, this.#backgroundLimits).catch(() => {});
     this.#isEnabling = false;
   }
 
@@ -199,12 +214,6 @@ export class ClusterLevel {
     const { driver, pending } = this.#deps;
     const command = encodePayload(payload);
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
-  }
-
-  /** Proposes an entry. Errors are ignored, because a timer retries `enableCommands` and `raiseIfNewCluster`. */
-  #proposeInBackground(payload: WritablePayload): Promise<void> {
-    const limits = { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
-    return this.#propose(payload, limits).catch(() => {});
   }
 
   /** Returns an error that names the members that are too old for `level`, or not heard from since `heardSinceMs`. */

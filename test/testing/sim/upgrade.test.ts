@@ -81,16 +81,15 @@ describe('a cluster that is upgraded node by node', () => {
     expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
   });
 
-  it('raises the level once if a new cluster is asked to while its first leader does', async () => {
-    const leader = await start(1, () => NEXT_RELEASE);
+  it.each([1, 2, 3, 4, 5, 6])('appends one level entry if a new cluster is told to finish (seed %i)', async (seed) => {
+    const leader = await start(seed, () => NEXT_RELEASE);
     expect(getNodeStatus(leader)?.level).toBe(0);
+    // With slow disks, the leader's own attempt and the requested one overlap.
+    for (const node of cluster.nodes) node.diskMsMax = 60;
 
-    expect(await outcomeOf(cluster, serverOf(leader).finishUpgrade())).toEqual({
-      level: NEXT_RELEASE,
-      isRaised: false,
-    });
+    expect(await outcomeOf(cluster, serverOf(leader).finishUpgrade())).toMatchObject({ level: NEXT_RELEASE });
 
-    await cluster.clock.run(cluster.clock.nowMs() + 10_000);
+    await cluster.clock.run(cluster.clock.nowMs() + 3_000);
     expect(getNodeStatus(leader)?.lastIndex).toBe(2);
   });
 
