@@ -1,8 +1,9 @@
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../../src/lib/bytes.ts';
@@ -20,6 +21,7 @@ import { hasReleaseHistory, loadRelease } from '../../support/old-release.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 
 it.runIf(hasReleaseHistory)(
   'what a release adds is used when all nodes have it and the upgrade is finished, and then no older one votes',
@@ -96,6 +98,26 @@ it.runIf(hasReleaseHistory)(
     expect(stderr).toContain('Not a log index');
     expect(code).toBe(1);
     expect(readdirSync(dataDir, { recursive: true })).toEqual(before);
+  },
+);
+
+it.runIf(hasReleaseHistory)(
+  'a local cluster of 0.1.0 can be rolled back after this version has started it',
+  async () => {
+    const { program } = await loadRelease('0.1.0');
+    await using cluster = await TestCluster.create();
+    const runOld = (line: string) =>
+      promisify(execFile)(process.execPath, [program, ...line.split(' '), '--dir', cluster.dir]);
+    const [port] = await reservePorts(1);
+    await runOld(`cluster up -n 1 --base-port ${port} --detach`);
+    await runOld('cluster down');
+
+    await cluster.do('cluster up --detach', 'kv put color blue');
+    expect(await cluster.leader()).toMatchObject({ level: 0, levelMax: LEVEL_MAX });
+    await cluster.do('cluster down');
+
+    await runOld('cluster up --detach');
+    expect((await runOld('kv get color')).stdout).toBe('blue');
   },
 );
 

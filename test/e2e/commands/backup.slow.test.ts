@@ -10,7 +10,6 @@ const json = async (ended: ReturnType<typeof raft>) => JSON.parse((await ended).
 
 it('a backup survives its own death and that of nodes, and restores keys and a cluster', async () => {
   await using cluster = await TestCluster.up(3);
-  await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   const first = cluster.start('backup', dir);
   await first.line(/Copying new entries/);
@@ -45,8 +44,6 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
 
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
-  // Raise the level first. If that entry followed the snapshot, it would prove the cluster's identity.
-  await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   await cluster.put({ a: '1' });
   await cluster.do(`backup ${dir} --once`);
@@ -76,7 +73,6 @@ it('a backup continues only with nodes that it has seen, and replaces a damaged 
 
 it('a backup whose next entry is gone takes a snapshot, and shows the gap', async () => {
   await using cluster = await TestCluster.up(1);
-  await cluster.do('upgrade finish');
   const dir = `${cluster.dir}-backup`;
   await cluster.do('kv put a 1', `backup ${dir} --once`);
   const { url } = await cluster.node('node1');
