@@ -168,7 +168,7 @@ export function createNotUpgradedError(
 export function describeLaggingNodes(oldNodes: readonly string[], unresponsiveNodes: readonly string[]): string {
   return [
     ...(oldNodes.length === 0 ? [] : [`${oldNodes.join(', ')} must be upgraded first`]),
-    ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must be running`]),
+    ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must be running and reachable`]),
   ].join('; ');
 }
 
