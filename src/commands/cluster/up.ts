@@ -33,8 +33,9 @@ import { clearLinkFaults } from '../../operate/local/link-faults.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
-import { type ReadyCluster, raiseLevelOfNewCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -101,7 +102,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         : await loadSnapshotArgument(flags.restore, flags, this.note).catch(askForMachineIfNeeded);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
-    const preparedCluster = await prepareCluster({
+    const { cluster: preparedCluster, isCreated } = await prepareCluster({
       ...layoutFlags,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine,
@@ -118,12 +119,13 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(preparedCluster);
     await clearLinkFaults(cluster);
-    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised');
+    const isNew = isCreated && snapshot === undefined;
+    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised', isNew);
     if (!flags.detach) await this.#superviseNodes(cluster, children);
   }
 
   /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
-  async #startNodes(cluster: Cluster, launchMode: LaunchMode): Promise<readonly LaunchedNode[]> {
+  async #startNodes(cluster: Cluster, launchMode: LaunchMode, isNew: boolean): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
@@ -137,7 +139,8 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
-      if (!hasExistingData(cluster)) await this.#enableFeatures(cluster, ready.leader);
+      // Existing or restored data keeps its level: an older release may need to read it after a rollback.
+      if (isNew) await this.#raiseLevel(cluster, ready.leader);
       await this.#printReady(cluster, ready, launchMode);
       // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
       if (launchMode === 'detached') this.#stopController.signal.throwIfAborted();
@@ -151,13 +154,21 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     }
   }
 
-  /** A failure here does not fail the start, because the cluster can serve without the features. */
-  async #enableFeatures(cluster: Cluster, leader: NodeStatus): Promise<void> {
+  /**
+   * Raises the feature level if the first leader has not. That leader may have been replaced too early, and later ones
+   * cannot tell a new cluster from an upgraded one. A failure is only reported, because the cluster can still serve.
+   */
+  async #raiseLevel(cluster: Cluster, { level, levelMax }: NodeStatus): Promise<void> {
+    if (level === levelMax) return;
+    const { signal } = this.#stopController;
+    const { createClient } = await import('../../client/client.ts');
+    using client = createClient(toTargetCluster(cluster));
     try {
-      await raiseLevelOfNewCluster(cluster, leader);
+      await client.finishUpgrade({ signal });
     } catch (error) {
+      signal.throwIfAborted();
       if (!(error instanceof RaftError)) throw error;
-      this.note(this.rewriteSuggestedCommands('Some features may still be off. To enable them: raft upgrade finish'));
+      this.note(`Could not enable all features. ${error.message}\nTo try again: raft upgrade finish`);
     }
   }
 
@@ -168,15 +179,16 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const roles = new Map(
       runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
+    const hasExistingData = cluster.nodes.some(({ established }) => established);
     const isRestored = this.#restoreDescription !== undefined;
     this.printResult({ leader: leader.id, ...status }, () =>
       [
         renderClusterTable(status, roles),
-        ...(hasExistingData(cluster)
+        ...(hasExistingData
           ? [`The nodes started with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
         ...(isRestored ? [INDEX_JUMP_NOTICE] : []),
-        formatNextSteps(cluster, launchMode),
+        formatNextSteps(cluster, launchMode, hasExistingData),
       ].join('\n'),
     );
   }
@@ -235,17 +247,11 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
   return votingRights === 'learner' ? 'learner' : 'follower';
 }
 
-/** Whether any node had data when `cluster` was read, which is before the nodes are launched. */
-function hasExistingData({ nodes }: Cluster): boolean {
-  return nodes.some(({ established }) => established);
-}
-
-function formatNextSteps(cluster: Cluster, launchMode: LaunchMode): string {
-  const { dir, nodes } = cluster;
+function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
   const commands = [
-    ...listFirstRequests(cluster).map((request) => `${request}${dirFlag}`),
+    ...listFirstRequests(machine, hasExistingData).map((request) => `${request}${dirFlag}`),
     `raft status${dirFlag}`,
     `raft log inspect ${nodes[0]?.name}${dirFlag}`,
     ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
@@ -257,10 +263,9 @@ function formatNextSteps(cluster: Cluster, launchMode: LaunchMode): string {
   ].join('\n');
 }
 
-function listFirstRequests(cluster: Cluster): readonly string[] {
-  const { machine } = cluster;
+function listFirstRequests(machine: Cluster['machine'], hasExistingData: boolean): readonly string[] {
   // The sample write could overwrite one of the user's keys.
-  if (machine === 'kv' && hasExistingData(cluster)) return ['raft kv list'];
+  if (machine === 'kv' && hasExistingData) return ['raft kv list'];
   if (machine === 'kv') return ['raft kv put greeting hello', 'raft kv get greeting'];
   if (isBuiltInName(machine)) return ['raft command hello'];
   const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';

@@ -6,8 +6,7 @@ import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/lea
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { toTargetCluster } from '../target-cluster.ts';
-import type { Cluster, ClusterNode } from './cluster-format.ts';
+import type { ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNameResolver } from './node-names.ts';
 import { readLastLines } from './output.ts';
@@ -62,17 +61,6 @@ export async function waitForLeader(
   const { leader, notFollowing } = await pollStartup(children, pollForAgreement, options);
   for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));
   return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
-}
-
-/**
- * Makes sure that a cluster that has just been bootstrapped runs at the highest feature level. Its first leader raises
- * the level, but may be replaced before it can, and later leaders cannot tell a new cluster from an upgraded one.
- */
-export async function raiseLevelOfNewCluster(cluster: Cluster, leader: NodeStatus): Promise<void> {
-  if (leader.level === leader.levelMax) return;
-  const { createClient } = await import('../../client/client.ts');
-  using client = createClient(toTargetCluster(cluster));
-  await client.finishUpgrade();
 }
 
 interface LeaderAgreement {

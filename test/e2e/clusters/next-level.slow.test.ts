@@ -102,7 +102,7 @@ it.runIf(hasReleaseHistory)(
 );
 
 it.runIf(hasReleaseHistory)(
-  'a local cluster of 0.1.0 can be rolled back after this version has started it',
+  'cluster up keeps the level of data from 0.1.0, so that it can be rolled back',
   async () => {
     const { program } = await loadRelease('0.1.0');
     await using cluster = await TestCluster.create();
@@ -110,6 +110,8 @@ it.runIf(hasReleaseHistory)(
       promisify(execFile)(process.execPath, [program, ...line.split(' '), '--dir', cluster.dir]);
     const [port] = await reservePorts(1);
     await runOld(`cluster up -n 1 --base-port ${port} --detach`);
+    await runOld('kv put color red');
+    await runOld(`snapshot save ${cluster.dir}.snapshot`);
     await runOld('cluster down');
 
     await cluster.do('cluster up --detach', 'kv put color blue');
@@ -118,6 +120,10 @@ it.runIf(hasReleaseHistory)(
 
     await runOld('cluster up --detach');
     expect((await runOld('kv get color')).stdout).toBe('blue');
+
+    await using restored = await TestCluster.create();
+    await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${cluster.dir}.snapshot`);
+    expect(await restored.leader()).toMatchObject({ level: 0 });
   },
 );
 
