@@ -171,15 +171,22 @@ class ClusterJoiner {
     if (member !== undefined) this.#requireSameDataDirectory(member);
     // `part` is the member's suffrage (voting rights).
     if (member?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnInitialMemberCannotVote(member);
-    if (member?.part === this.#wantedSuffrage) return 'done';
+    const hasWantedSuffrage = member?.part === this.#wantedSuffrage;
+    if (hasWantedSuffrage && !this.#hasRequestedJoin) return 'done';
     const targetMembership = planSetMember(getStableMembership(status), this.#self, this.#wantedSuffrage);
     // `getStableMembership` throws if a change is in progress, so this configuration is committed.
     this.#lastSeenConfigIndex = status.configuration.index;
+    // An earlier request has taken effect, although its response was lost, for example in a leader change.
+    if (hasWantedSuffrage) return this.#reportJoined(status.configuration.index);
     if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
     logger.info(`asking ${url} to make this node a ${this.#wantedSuffrage}`);
     const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, /* isForced */ false));
-    logger.info(`this node is now a ${this.#wantedSuffrage} (configuration ${index})`);
+    return this.#reportJoined(index);
+  }
+
+  #reportJoined(configIndex: number): JoinResult {
+    this.#context.logger.info(`this node is now a ${this.#wantedSuffrage} (configuration ${configIndex})`);
     return 'done';
   }
 

@@ -32,6 +32,7 @@ interface Round {
 /** A leader that goes through rounds, the last of which stays, and the requests that it got to change its members. */
 class Leader {
   readonly asked: number[] = [];
+  readonly logged: string[] = [];
   readonly #rounds: readonly Round[];
   #at = -1;
   #looks = 0;
@@ -49,7 +50,7 @@ class Leader {
     const port = typeof address === 'object' ? address?.port : undefined;
     const context: JoinContext = {
       ...OWN_DATA,
-      logger: { info: () => {}, warn: () => {} },
+      logger: { info: (line) => void this.logged.push(line), warn: () => {} },
       hasBeenMember: () => this.#round.self === 'member',
       wasMemberAtStartup: false,
       // It stops while the node waits, between two looks at it.
@@ -107,6 +108,18 @@ describe.concurrent('a node that joins, and hears nothing of what came of its re
     expect(leader.asked).toEqual([5, 6]);
   });
 
+  it('reports that it is a voter if the request has taken effect', async () => {
+    const leader = new Leader([
+      { index: 5, part: 'none', answer: 'outcome-unknown' },
+      { index: 8, part: 'voter', self: 'member' },
+    ]);
+
+    await leader.join();
+
+    expect(leader.asked).toEqual([5]);
+    expect(leader.logged.at(-1)).toBe('this node is now a voter (configuration 8)');
+  });
+
   it('does not ask where it may have been made a member and removed since', async () => {
     const leader = new Leader([
       { index: 5, part: 'none', answer: 'outcome-unknown' },
@@ -127,6 +140,14 @@ it('a node that gets the log of its predecessor before it has asked joins all th
   await leader.join();
 
   expect(leader.asked).toEqual([3]);
+});
+
+it('a node that is already a voter does not report a join when it restarts', async () => {
+  const leader = new Leader([{ index: 8, part: 'voter', self: 'member' }]);
+
+  await leader.join();
+
+  expect(leader.logged).toEqual([]);
 });
 
 describe.concurrent('a node that joins, where nobody answers yet', () => {
