@@ -119,13 +119,18 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(preparedCluster);
     await clearLinkFaults(cluster);
-    const isNew = isCreated && snapshot === undefined;
-    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised', isNew);
+    // Existing or restored data keeps its feature level: an older release may need to read it after a rollback.
+    const shouldRaiseLevel = isCreated && snapshot === undefined;
+    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised', shouldRaiseLevel);
     if (!flags.detach) await this.#superviseNodes(cluster, children);
   }
 
   /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
-  async #startNodes(cluster: Cluster, launchMode: LaunchMode, isNew: boolean): Promise<readonly LaunchedNode[]> {
+  async #startNodes(
+    cluster: Cluster,
+    launchMode: LaunchMode,
+    shouldRaiseLevel: boolean,
+  ): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
@@ -139,8 +144,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
-      // Existing or restored data keeps its level: an older release may need to read it after a rollback.
-      if (isNew) await this.#raiseLevel(cluster, ready.leader);
+      if (shouldRaiseLevel) await this.#raiseLevel(cluster, ready.leader);
       await this.#printReady(cluster, ready, launchMode);
       // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
       if (launchMode === 'detached') this.#stopController.signal.throwIfAborted();
