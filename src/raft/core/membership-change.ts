@@ -154,14 +154,16 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
       return { type: 'wait' };
     case 'failed':
       return { type: 'fail', refusal: { reason: 'catch-up-failed', behind: progress.behind } };
-    case 'done':
+    case 'done': {
+      const silenceAction = checkNewVotersResponsive(state, change);
+      // A node that this change has just added may only have paused, which is no reason to roll its addition back.
+      const hasAddedLearners = !isSameStableConfiguration(configuration, change.before);
+      if (hasAddedLearners && silenceAction?.type === 'wait') return silenceAction;
       return (
         checkTargetQuorum(state, change, /* assumedAlive */ []) ??
-        checkNewVotersResponsive(state, change) ?? {
-          type: 'append',
-          configuration: { ...target, oldVoters: configuration.voters },
-        }
+        silenceAction ?? { type: 'append', configuration: { ...target, oldVoters: configuration.voters } }
       );
+    }
   }
 }
 
