@@ -25,6 +25,9 @@ const CATCH_UP_STALL_ELECTION_TIMEOUTS = 20;
  */
 const CATCH_UP_ROUNDS_MAX = 10;
 
+/** How long a new voter that the new majority needs may be silent. Short, so that a refusal still comes promptly. */
+const PAUSE_GRACE_ELECTION_TIMEOUTS = 5;
+
 type CatchUpProgress =
   | { readonly type: 'under-way' }
   | { readonly type: 'done' }
@@ -60,6 +63,7 @@ function createChange(state: CoreState, request: ChangeRequest): MembershipChang
     target: createConfiguration(request),
     before: state.configuration,
     catchUps: new Map(),
+    pauseGraceUntilMs: null,
     refusal: null,
   };
 }
@@ -156,9 +160,7 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
       return { type: 'fail', refusal: { reason: 'catch-up-failed', behind: progress.behind } };
     case 'done': {
       const silenceAction = checkNewVotersResponsive(state, change);
-      // A node that this change has just added may only have paused, which is no reason to roll its addition back.
-      const hasAddedLearners = !isSameStableConfiguration(configuration, change.before);
-      if (hasAddedLearners && silenceAction?.type === 'wait') return silenceAction;
+      if (silenceAction?.type === 'wait' && toleratesPause(state, change)) return silenceAction;
       return (
         checkTargetQuorum(state, change, /* assumedAlive */ []) ??
         silenceAction ?? { type: 'append', configuration: { ...target, oldVoters: configuration.voters } }
@@ -180,6 +182,17 @@ function checkNewVotersResponsive(
   if (unresponsive.length === 0) return undefined;
   const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0 ? { type: 'wait' } : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
+}
+
+/**
+ * Whether to keep waiting for a silent new voter, even if C_new has no majority without it. A node that this change
+ * has just added may only have paused. The first call starts the grace period, which is never extended.
+ */
+function toleratesPause({ configuration, nowMs, options }: CoreState, change: MembershipChange): boolean {
+  const hasAddedLearners = !isSameStableConfiguration(configuration, change.before);
+  if (!hasAddedLearners) return false;
+  change.pauseGraceUntilMs ??= nowMs + PAUSE_GRACE_ELECTION_TIMEOUTS * options.electionTimeoutMsMax;
+  return nowMs < change.pauseGraceUntilMs;
 }
 
 /** Whether `member` is a learner of `configuration`, with the same address and incarnation. */

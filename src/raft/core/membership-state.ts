@@ -18,6 +18,8 @@ export interface MembershipChange {
   readonly reserved: readonly string[];
   /** The catch-up progress of each new voter. Empty until the new voters have been added as learners. */
   readonly catchUps: Map<NodeId, CatchUp>;
+  /** When the leader stops waiting for a new voter that has paused; null until one has. */
+  pauseGraceUntilMs: number | null;
   /** Why the change failed; null if it has not. A failed change removes the learners that it added. */
   refusal: ChangeRefusal | null;
 }
