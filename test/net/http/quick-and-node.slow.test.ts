@@ -29,8 +29,8 @@ interface Node {
   readonly own: RegExp;
 }
 
-async function startNode(directory: string, quickHttp: boolean): Promise<Node> {
-  const dataDir = join(directory, quickHttp ? 'quick' : 'node');
+async function startNode(quickHttp: boolean): Promise<Node> {
+  const dataDir = join(temporaryDirectory(), 'node');
   const server = createServer({ id: ID, dataDir, apply: new KvMachine() });
   onTestFinished(() => server.stop());
   const logger = { info: () => {}, warn: () => {} };
@@ -45,6 +45,8 @@ async function startNode(directory: string, quickHttp: boolean): Promise<Node> {
     const { role, level, levelMax } = server.status();
     return (role === 'leader' && level === levelMax) || undefined;
   });
+  // Responses contain the term, and a slow disk can make the first election time out.
+  if (server.status().term > 1) return await startNode(quickHttp);
   const { port } = new URL(url);
   const status = await (await fetch(`${url}/raft/status`)).text();
   const ids = ['clusterId', 'incarnation'].map((name) => new RegExp(`"${name}":"([^"]+)"`).exec(status)?.[1]);
@@ -92,9 +94,8 @@ it('answers and applies the same with and without the quick way, whatever arrive
   timeout: 1_800_000,
 }, async () => {
   onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project unit quick-and-node\n`));
-  const directory = temporaryDirectory();
-  const quick = await startNode(directory, true);
-  const node = await startNode(directory, false);
+  const quick = await startNode(true);
+  const node = await startNode(false);
   const { term, lastIndex } = quick.server.status();
   const place = { target: ID, leader: ID, members: [ID], term, lastIndex } as const;
   const situation: Situation = { ...place, hellos: new Map(), clusterId: 'none' };
