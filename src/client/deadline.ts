@@ -1,5 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import type { ResponseCounts } from './response-counts.ts';
+import { OtherClusterError } from './transport/other-cluster-error.ts';
 import { type AttemptOutcome, GatewayError } from './transport/response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
@@ -24,8 +25,9 @@ export class Deadline {
   }
 
   recordResponseCounts(counts: ResponseCounts): void {
-    if (this.#bestResponseCounts === undefined || counts.answered >= this.#bestResponseCounts.answered)
-      this.#bestResponseCounts = counts;
+    const best = this.#bestResponseCounts;
+    // Keep an earlier `rejection`, which a survey that was cut short may lack.
+    if (best === undefined || counts.answered >= best.answered) this.#bestResponseCounts = { ...best, ...counts };
   }
 
   /** The counts of the survey with the most answers. The deadline may have cut the last survey short. */
@@ -95,8 +97,8 @@ export function createDeadlineError(
   const { timeoutMs, responseCounts } = deadline;
   const isStaleRead = callKind === 'stale read';
   const code = isStaleRead ? 'unreachable' : 'no-leader';
-  const authError = responseCounts?.authError;
-  if (timeoutMs < CONCLUSIVE_TIMEOUT_MS && authError === undefined) {
+  const rejection = responseCounts?.rejection;
+  if (timeoutMs < CONCLUSIVE_TIMEOUT_MS && rejection === undefined) {
     const message = `The timeout of ${timeoutMs / 1000} s has expired.${NO_EFFECT_SUFFIXES[callKind]}`;
     return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });
   }
@@ -106,13 +108,19 @@ export function createDeadlineError(
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
     ...(responseCounts === undefined ? [] : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
-  const obstacle = authError ?? (lastError instanceof GatewayError ? lastError : undefined);
+  const obstacle = rejection ?? (lastError instanceof GatewayError ? lastError : undefined);
   const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
+  const shortfall = isMajorityMissing ? `, ${quorumSize} ${quorumSize === 1 ? 'is' : 'are'} needed` : '';
   return new RaftError(
     code,
-    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${obstacle === undefined ? '' : ` ${obstacle.message}`}${NO_EFFECT_SUFFIXES[callKind]}`,
+    `${summary}${shortfall}.${obstacle === undefined ? '' : ` ${describeObstacle(obstacle)}`}${NO_EFFECT_SUFFIXES[callKind]}`,
     { suggestions: ['raft status   # shows the cause'], cause: lastError },
   );
+}
+
+/** Omits an `OtherClusterError`'s "Nothing was changed", which the deadline error says in its own words. */
+function describeObstacle(error: RaftError): string {
+  return error instanceof OtherClusterError ? `${error.server} is a node of another cluster.` : error.message;
 }
 
 export function createCancelledCallError(callKind: CallKind): RaftError {

@@ -8,6 +8,6 @@ export interface ResponseCounts {
   readonly asked: number;
   /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
   readonly learners?: number;
-  /** Set if authentication failed between this client and a node. That node may be the leader. */
-  readonly authError?: RaftError;
+  /** Why a server rejected this client, if one did. Such a server is not counted in `answered`. */
+  readonly rejection?: RaftError;
 }

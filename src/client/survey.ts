@@ -1,7 +1,7 @@
 // A survey requests the status of all servers in parallel. The client uses the resulting reports to find the leader
 // and the members, and to decide whether a retry can help.
 
-import { RaftError } from '../lib/errors.ts';
+import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
@@ -87,8 +87,11 @@ export function throwIfNotRetryable(
 
 function findAllDownError(reports: readonly ServerReport[], nodeCount: number): RaftError | undefined {
   const [first] = reports;
-  const areAllDown = reports.every((report) => report.type === 'silent' && report.isRefused);
-  return first?.type === 'silent' && areAllDown ? createAllDownError(nodeCount, first.error) : undefined;
+  return first?.type === 'silent' && reports.every(isDown) ? createAllDownError(nodeCount, first.error) : undefined;
+}
+
+function isDown(report: ServerReport): boolean {
+  return report.type === 'silent' && report.isRefused;
 }
 
 /**
@@ -146,8 +149,8 @@ export function computeResponseCounts(
   reports: readonly ServerReport[],
   { servers, members }: { readonly servers: readonly string[]; readonly members: readonly string[] },
 ): ResponseCounts {
-  const authError = reports.flatMap((report) => (isNotPermitted(report) ? report.error : []))[0];
-  const responses = reports.filter((report) => report.type !== 'silent' && !isNotPermitted(report));
+  const rejection = reports.filter((report) => report.type === 'no-status').find(isRejection)?.error;
+  const responses = reports.filter((report) => report.type !== 'silent' && !isRejection(report));
   const configuredResponses = responses.filter(({ server }) => servers.includes(server));
   const aliasCount = configuredResponses.length - collectDistinctNodes(configuredResponses).size;
   const asked = Math.max(servers.length - aliasCount, members.length);
@@ -155,12 +158,14 @@ export function computeResponseCounts(
     findNewestConfigStatus(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner').length ?? 0;
   const answered = Math.min(collectDistinctNodes(responses).size, asked);
   const counts = { answered, asked, ...(learners === 0 ? {} : { learners }) };
-  return authError === undefined ? counts : { ...counts, authError };
+  return rejection === undefined ? counts : { ...counts, rejection };
 }
 
-/** Whether the server or this client rejected the other's credentials. */
-function isNotPermitted(report: ServerReport): report is Extract<ServerReport, { type: 'no-status' }> {
-  return report.type === 'no-status' && report.error.code === 'not-permitted';
+/** Authentication failed, the node belongs to another cluster, or another program responded, such as a proxy. */
+const REJECTION_CODES: ReadonlySet<RaftErrorCode> = new Set(['not-permitted', 'configuration', 'unsupported']);
+
+function isRejection(report: ServerReport): boolean {
+  return report.type === 'no-status' && REJECTION_CODES.has(report.error.code);
 }
 
 /** Returns one key per responding node: its id, or its address if it sent no status. */
@@ -181,13 +186,20 @@ export function findLeaderUrl(reports: readonly ServerReport[]): string | undefi
   return collectStatuses(reports).flatMap(({ leaderUrl }) => leaderUrl ?? [])[0];
 }
 
-/** Chooses the server for commands and linearizable reads: the leader, or else a node that can forward to it. */
+/**
+ * Chooses the server for commands and linearizable reads: the leader, or else a node that can forward to it. Returns
+ * undefined if the client should wait and survey again.
+ */
 export function chooseWriteServer(reports: readonly ServerReport[]): string | undefined {
-  const leader = findLeaderReport(reports);
-  if (leader !== undefined) return leader.server;
-  const forwarder = reports.find((report) => report.type === 'status' && report.status.leaderId !== null);
-  // As a last resort, use a server without a status: the request at least surfaces its error.
-  return (forwarder ?? reports.find((report) => report.type === 'no-status'))?.server;
+  const leaderOrForwarder =
+    findLeaderReport(reports) ?? reports.find((report) => report.type === 'status' && report.status.leaderId !== null);
+  if (leaderOrForwarder !== undefined) return leaderOrForwarder.server;
+  // A request to a server that rejects this client surfaces its error, but also ends the wait for an election.
+  const rejections = reports.filter(isRejection);
+  const areOthersDown = reports.every((report) => isRejection(report) || isDown(report));
+  if (rejections.length * 2 > reports.length || areOthersDown) return rejections[0]?.server;
+  // A node that was starting may be ready by now.
+  return reports.find((report) => report.type === 'no-status' && !isRejection(report))?.server;
 }
 
 /** Returns the highest applied index that any server reported, or 0. A new session sends it as its `openedAt`. */

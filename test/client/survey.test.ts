@@ -1,6 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createDeadlineError, Deadline } from '../../src/client/deadline.ts';
 import {
   assertOneCluster,
+  chooseWriteServer,
   computeResponseCounts,
   findClientRejection,
   getFirstContactGraceMs,
@@ -8,6 +10,7 @@ import {
   surveyServers,
 } from '../../src/client/survey.ts';
 import { OtherClusterError } from '../../src/client/transport/other-cluster-error.ts';
+import { createUnexpectedStatusError } from '../../src/client/transport/response-outcome.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { statusOf } from '../cli/statuses.ts';
 
@@ -77,6 +80,8 @@ describe('servers that refuse this client', () => {
   const refusing = (error: RaftError): ServerReport => ({ server: 'http://b', type: 'no-status', error });
   const other = refusing(new OtherClusterError('http://b', 'it belongs to cluster x'));
   const untrusted = refusing(new RaftError('not-permitted', 'The certificate has expired.'));
+  const stranger = refusing(createUnexpectedStatusError('http://b', 404));
+  const proxy = refusing(createUnexpectedStatusError('http://b', 502));
 
   it('end the wait only if they are most', () => {
     expect(findClientRejection([untrusted, untrusted, silent('http://c')])).toMatchObject({ isFinal: true });
@@ -88,12 +93,43 @@ describe('servers that refuse this client', () => {
     expect(findClientRejection([untrusted, answered('http://a', '1')])).toBeUndefined();
   });
 
-  it('are not counted as answers, and the reason is kept', () => {
-    const turnout = computeResponseCounts([answered('http://a', '1'), untrusted], {
-      servers: ['http://a', 'http://b'],
-      members: [],
+  describe.each([
+    ['a node of another cluster', other, 'http://b is a node of another cluster.'],
+    ['an untrusted node', untrusted, 'The certificate has expired.'],
+    ['another program', stranger, 'The server at http://b is not a Raft node (HTTP status 404).'],
+    ['a proxy', proxy, 'http://b appears to be a proxy that cannot reach its node (HTTP status 502).'],
+  ])('%s', (_, rejecting, cause) => {
+    const status = statusOf('1', { role: 'follower', leaderId: null });
+    const electing: ServerReport = { server: 'http://a', type: 'status', status };
+    const paused = { ...silent('http://a'), isRefused: false };
+    const down = silent('http://c');
+    const atC = (report: ServerReport) => ({ ...report, server: 'http://c' });
+
+    it('is not counted as an answer, and the timeout error names it', () => {
+      const addresses = { servers: ['http://a', 'http://b', 'http://c'], members: [] };
+      const deadline = new Deadline(1_000, undefined);
+      deadline.recordResponseCounts(computeResponseCounts([electing, rejecting, down], addresses));
+      // The deadline cuts the last survey short.
+      deadline.recordResponseCounts(computeResponseCounts([electing], addresses));
+
+      expect(createDeadlineError('command', deadline, undefined).message).toBe(
+        `No leader within 1 s: 1 of 3 nodes answered, 2 are needed. ${cause} Nothing was written.`,
+      );
     });
-    expect(turnout).toMatchObject({ answered: 1, asked: 2, authError: { code: 'not-permitted' } });
+
+    it('gets no request while the others may elect a leader', () => {
+      const starting = atC(refusing(new RaftError('stopping', 'This node is starting.')));
+
+      expect(chooseWriteServer([electing, rejecting])).toBeUndefined();
+      expect(chooseWriteServer([electing, rejecting, down])).toBeUndefined();
+      expect(chooseWriteServer([paused, rejecting, down])).toBeUndefined();
+      expect(chooseWriteServer([electing, rejecting, starting])).toBe('http://c');
+    });
+
+    it('gets the request, to surface its error, if most reject the client or the others are down', () => {
+      expect(chooseWriteServer([electing, rejecting, atC(rejecting)])).toBe('http://b');
+      expect(chooseWriteServer([silent('http://a'), rejecting, down])).toBe('http://b');
+    });
   });
 
   it('are a mistake of the user if they belong to another cluster than the rest', () => {

@@ -11,17 +11,21 @@ it('new nodes that agree on --peers form their cluster, and the one with others 
   const dirOf = (id: string) => join(directory.path, id);
   const start = (id: string, ...peers: readonly string[]) =>
     startRaft(['node', 'run', '--id', id, '--data-dir', dirOf(id), '--peers', peers.join()]);
-  const right = [start('1', one, two, three), start('2', one, two, three)];
+  const right = [start('1', one, two, three)];
   const wrong = start('3', one, two, three, four);
   onTestFinished(async () => {
-    for (const { child } of right) child.kill('SIGKILL');
-    await Promise.all(right.map(({ ended }) => ended));
+    for (const { child } of [...right, wrong]) child.kill('SIGKILL');
+    await Promise.all([...right, wrong].map(({ ended }) => ended));
     await directory.remove();
   });
 
-  const put = patient(['kv', 'put', 'color', 'blue', '--server', one.slice(2)]);
-  await right[0]?.line(/ listens on /);
-  expect(await raft(put)).toMatchObject({ code: 0 });
+  await Promise.all([...right, wrong].map(({ line }) => line(/ listens on /)));
+  const put = ['kv', 'put', 'color', 'blue', '--server', one.slice(2)];
+  // The client waits for a leader, although it finds a node of another cluster among the members.
+  expect(await raft([...put, '--timeout', '1'])).toMatchObject({ code: 69 });
+
+  right.push(start('2', one, two, three));
+  expect(await raft(patient(put))).toMatchObject({ code: 0 });
   expect(await wrong.ended).toMatchObject({
     code: 78,
     stderr: expect.stringContaining(`the members differ: only this node has ${four}.`),
