@@ -10,11 +10,27 @@ import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-fo
 import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/node-process.ts';
 import { toTargetCluster } from '../../../src/operate/target-cluster.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
-import { type Ended, patient, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
+import {
+  type Ended,
+  patient,
+  type RunningCommand,
+  type RunOptions,
+  raft,
+  startRaft,
+  temporaryDirectory,
+} from './runner.ts';
 
 const POLL_MS = 20;
 /** Ends a test that hangs. */
 const WAIT_MS = 60_000;
+
+/** `cluster up` has no flag for the election timeout, so each node preloads this. */
+const EXTEND_ELECTION_TIMEOUT = "if (process.argv[2] === 'node') process.argv.push('--election-timeout-ms=3000');";
+
+/** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
+export const STEADY_LEADER: RunOptions = {
+  env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(EXTEND_ELECTION_TIMEOUT)}` },
+};
 
 /** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
 export class TestCluster {
@@ -34,9 +50,10 @@ export class TestCluster {
   }
 
   /** A running cluster of `size` nodes, detached. */
-  static async up(size: number): Promise<TestCluster> {
+  static async up(size: number, options: RunOptions = {}): Promise<TestCluster> {
     const cluster = await TestCluster.create();
-    const up = await cluster.run('cluster', 'up', '-n', String(size), '--base-port', '0', '--detach');
+    const flags = ['-n', String(size), '--base-port', '0', '--detach', '--dir', cluster.dir];
+    const up = await raft(['cluster', 'up', ...flags], options);
     if (up.code === 0) return cluster;
     await cluster[Symbol.asyncDispose]();
     throw new Error(`The cluster did not start: ${up.stderr}`);

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 
 /** Wide enough for each line. */
 const SCREEN = { columns: 400, rows: 24 };
@@ -25,7 +25,7 @@ describe('many commands from a file', () => {
   let file: string;
 
   beforeAll(async () => {
-    cluster = await TestCluster.up(3);
+    cluster = await TestCluster.up(3, STEADY_LEADER);
     file = join(dirname(cluster.dir), 'my commands.txt');
     await writeFile(file, Array.from({ length: LINES }, (_, at) => `put key${at + 1} ${at}\n`).join(''));
   });

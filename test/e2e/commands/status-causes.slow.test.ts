@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { selectBlockedLinks, setLinkFaults } from '../../../src/operate/local/link-faults.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
 /** Waits until `raft status` prints a sentence. */
@@ -58,7 +58,7 @@ it('raft status names two followers that do not reach each other, and promises n
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
 
 it.skipIf(!hasPrlimit)('raft status knows that a leader which takes no new connections still leads', async () => {
-  await using cluster = await TestCluster.up(3);
+  await using cluster = await TestCluster.up(3, STEADY_LEADER);
   const { name, pid } = await cluster.leader();
   const limit = readdirSync(`/proc/${pid}/fd`).length + 3;
   execFileSync('prlimit', [`--nofile=${limit}:${limit}`, '--pid', String(pid)]);
