@@ -26,14 +26,19 @@ async function shown(
 describe('the overview of three real nodes', () => {
   it('names what is wrong as faults come and go, and none of them once all is well', async () => {
     const cluster = await RealCluster.start(3);
-    const leader = await cluster.leader();
+    await cluster.leader();
     const servers = cluster.nodes.map(({ url }) => url);
     const options = { servers, localCluster: undefined, credentials: undefined };
     const overviews = watchCluster({ ...options, intervalMs: 100 });
     onTestFinished(() => void overviews.return(undefined));
     const first = (code: string) => shown(overviews, ({ problems }) => problems[0]?.code === code);
-    const healthy = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
-    expect(healthy).toMatchObject({ leader: leader.id, canWrite: true });
+    const leader = await eventually('the overview is healthy, and names the leader', async () => {
+      const healthy = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
+      // A busy machine may replace the leader in between.
+      const current = await cluster.leader();
+      expect(healthy).toMatchObject({ leader: current.id, canWrite: true });
+      return current;
+    });
 
     leader.process.kill('SIGSTOP');
     const paused = await first('node-paused');

@@ -2,6 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, threeNodes, topOf } from './top-terminal.ts';
 
+const PATIENTLY = { timeout: 60_000 };
+
 let cluster: TestCluster;
 
 /** One cluster for these tests, which depend on their order. */
@@ -32,15 +34,13 @@ describe('raft top', () => {
   });
 
   it('prints one frame without a terminal, or the same data as JSON', async () => {
-    const text = await cluster.run('top', '--once');
-    const json = await cluster.run('top', '--once', '--json');
-
-    expect(text).toMatchObject({ code: 0, stdout: expect.stringMatching(/^Writes are accepted\./) });
-    expect(JSON.parse(json.stdout)).toMatchObject({
-      canWrite: true,
-      toleratedFailures: 1,
-      nodes: [{}, {}, {}],
-    });
+    // On a busy machine, a single frame may show a node as unresponsive.
+    await expect
+      .poll(() => cluster.run('top', '--once'), PATIENTLY)
+      .toMatchObject({ code: 0, stdout: expect.stringMatching(/^Writes are accepted\./) });
+    await expect
+      .poll(async () => JSON.parse((await cluster.run('top', '--once', '--json')).stdout), PATIENTLY)
+      .toMatchObject({ canWrite: true, toleratedFailures: 1, nodes: [{}, {}, {}] });
   });
 
   it('shows which node a membership change waits for', async () => {

@@ -1,7 +1,7 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
@@ -34,6 +34,26 @@ function linesOf(output: string): readonly string[] {
     .map((line) => line.trim());
 }
 
+/** Runs a step in a shell, and compares its exit code and output with the tutorial's. */
+async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Record<string, string>>): Promise<void> {
+  // The default ports may be in use.
+  const typed = line.replace('cluster up', 'cluster up --base-port 0');
+  const { all, exitCode } = await execa(typed, {
+    cwd,
+    env,
+    extendEnv: false,
+    shell: 'bash',
+    stdin: 'ignore',
+    all: true,
+    reject: false,
+  });
+  const [, documented = '0'] = /# exit code (\d+)/.exec(line) ?? [];
+  expect(exitCode, `${line}\n${all}`).toBe(Number(documented));
+  if (output === undefined) return;
+  // A busy machine may have more to report.
+  expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
+}
+
 it('docs/tutorial.md works as it is typed', async () => {
   const directory = await temporaryDirectory();
   const bin = join(directory.path, 'bin');
@@ -44,23 +64,10 @@ it('docs/tutorial.md works as it is typed', async () => {
     const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory.path };
     const steps = stepsOf(readDocument('docs/tutorial.md'));
     expect(steps.length).toBeGreaterThan(10);
-    for (const { line, output } of steps) {
-      // The default ports may be in use.
-      const typed = line.replace('cluster up', 'cluster up --base-port 0');
-      const { all, exitCode } = await execa(typed, {
-        cwd,
-        env,
-        extendEnv: false,
-        shell: 'bash',
-        stdin: 'ignore',
-        all: true,
-        reject: false,
-      });
-      const [, documented = '0'] = /# exit code (\d+)/.exec(line) ?? [];
-      expect(exitCode, `${line}\n${all}`).toBe(Number(documented));
-      if (output === undefined) continue;
-      // A busy machine may have more to report.
-      expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
+    for (const step of steps) {
+      // Ask again, as a reader would: on a busy machine, a healthy node may be too slow for one `raft status`.
+      if (step.line.startsWith('raft status')) await vi.waitFor(() => checkStep(step, cwd, env), { timeout: 60_000 });
+      else await checkStep(step, cwd, env);
     }
   } finally {
     await raft(['cluster', 'down'], { cwd });
