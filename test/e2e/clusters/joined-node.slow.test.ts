@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
-import { RealCluster } from '../../support/real-cluster.ts';
+import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { raft, startRaft, unusedUrl } from '../commands/runner.ts';
 
 it('a node that joined, lost its disk, and is started with the same flags ends, and names what brings it back', async () => {
@@ -40,7 +40,8 @@ it('an initial member that is started with --join says that it has no vote, and 
 });
 
 it('a new node with the id of one that runs is refused, and does not take its place', async () => {
-  const cluster = await RealCluster.start(2);
+  // The leader takes a node for stopped if it pauses for an election timeout.
+  const cluster = await RealCluster.start(2, undefined, STEADY_LEADER);
   const node = await cluster.join();
   const listen = new URL(await unusedUrl()).host;
   const place = ['--id', node.id, '--data-dir', `${node.dataDir}-new`, '--listen', listen];

@@ -4,10 +4,10 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { getNodePort } from '../../../src/operate/local/prepare.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 
 it('nodes that were removed while they were down are shown as removed, and stop by themselves if started', async () => {
-  await using cluster = await TestCluster.up(3);
+  await using cluster = await TestCluster.up(3, STEADY_LEADER);
   await cluster.do('cluster add reader --learner');
   // A node that does not know that it is a member would ask to join again.
   await eventually('it knows that it is a member', async () => {
@@ -24,6 +24,7 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   const states = await statesOf(cluster);
   const pause = await cluster.run('cluster', 'pause', 'node3');
   await cluster.kill('node2');
+  await eventually('node1 knows no leader', async () => (await cluster.status('node1'))?.leaderId === null);
   const alone = await statesOf(cluster);
   await cluster.kill('node1');
   const none = await statesOf(cluster);

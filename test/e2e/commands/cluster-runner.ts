@@ -24,8 +24,11 @@ const POLL_MS = 20;
 /** Ends a test that hangs. */
 const WAIT_MS = 60_000;
 
-/** `cluster up` has no flag for the election timeout, so each node preloads this. */
-const EXTEND_ELECTION_TIMEOUT = "if (process.argv[2] === 'node') process.argv.push('--election-timeout-ms=3000');";
+/**
+ * `cluster up` has no flag for the election timeout, so each node preloads this. With a longer timeout, a removed node
+ * would take longer to stop than `cluster up` waits.
+ */
+const EXTEND_ELECTION_TIMEOUT = "if (process.argv[2] === 'node') process.argv.push('--election-timeout-ms=1500');";
 
 /** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
 export const STEADY_LEADER: RunOptions = {

@@ -1,14 +1,14 @@
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
 
 let cluster: TestCluster;
 
 /** One cluster for these tests, which depend on their order. It starts with three voters and a learner. */
 beforeAll(async () => {
-  cluster = await TestCluster.up(3);
+  cluster = await TestCluster.up(3, STEADY_LEADER);
   await cluster.do('cluster add reader --learner');
 });
 
@@ -214,6 +214,10 @@ describe('a cluster without a leader', () => {
     // One of three voters is down since the previous test.
     const [leader, follower = ''] = await voters();
     await cluster.kill(leader);
+    await eventually('the others have given up on the leader', async () => {
+      const statuses = await Promise.all((await cluster.read()).nodes.map(({ name }) => cluster.status(name)));
+      return statuses.every((status) => status === undefined || status.leaderId === null);
+    });
 
     const get = await cluster.run('config', 'get');
     const remove = await cluster.run('config', 'remove', follower, '--timeout', '1');

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { TestCluster } from './cluster-runner.ts';
-import { RESTORED, SMALL, threeNodes, topOf } from './top-terminal.ts';
+import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { RESTORED, SMALL, topOf } from './top-terminal.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 
@@ -8,7 +8,7 @@ let cluster: TestCluster;
 
 /** One cluster for these tests, which depend on their order. */
 beforeAll(async () => {
-  cluster = await threeNodes();
+  cluster = await TestCluster.up(3, STEADY_LEADER);
 });
 
 afterAll(() => cluster[Symbol.asyncDispose]());
