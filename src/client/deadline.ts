@@ -25,9 +25,11 @@ export class Deadline {
   }
 
   recordResponseCounts(counts: ResponseCounts): void {
-    const best = this.#bestResponseCounts;
-    // Keep an earlier `rejection`, which a survey that was cut short may lack.
-    if (best === undefined || counts.answered >= best.answered) this.#bestResponseCounts = { ...best, ...counts };
+    const previous = this.#bestResponseCounts ?? counts;
+    const best = counts.answered >= previous.answered ? counts : previous;
+    // A rejection in any survey may explain why a node has not answered.
+    const rejection = counts.rejection ?? previous.rejection;
+    this.#bestResponseCounts = rejection !== undefined && best.answered < best.asked ? { ...best, rejection } : best;
   }
 
   /** The counts of the survey with the most answers. The deadline may have cut the last survey short. */

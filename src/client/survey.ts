@@ -105,6 +105,7 @@ export function findClientRejection(
   const allDownError = findAllDownError(reports, reports.length);
   if (allDownError !== undefined) return { error: allDownError, isFinal: true };
   const errors = reports.flatMap((report) => (report.type === 'no-status' ? report.error : []));
+  // Unlike `REJECTION_CODES`, this leaves out `unsupported`: a proxy may reach its node later.
   const rejections = errors.filter(({ code }) => code === 'not-permitted' || code === 'configuration');
   const [error] = rejections;
   return error && { error, isFinal: rejections.length * 2 > reports.length };

@@ -117,6 +117,20 @@ describe('servers that refuse this client', () => {
       );
     });
 
+    it('is named whichever survey finds it, unless all nodes have answered since', () => {
+      const addresses = { servers: ['http://a', 'http://b', 'http://c'], members: [] };
+      const [second, third] = [answered('http://b', '2'), answered('http://c', '3')];
+      const deadline = new Deadline(1_000, undefined);
+      const record = (...reports: ServerReport[]) => {
+        deadline.recordResponseCounts(computeResponseCounts(reports, addresses));
+        return createDeadlineError('read', deadline, undefined).message;
+      };
+
+      record(electing, third);
+      expect(record(electing, rejecting)).toBe(`No leader within 1 s: 2 of 3 nodes answered. ${cause}`);
+      expect(record(electing, second, third)).toBe('No leader within 1 s: 3 of 3 nodes answered.');
+    });
+
     it('gets no request while the others may elect a leader', () => {
       const starting = atC(refusing(new RaftError('stopping', 'This node is starting.')));
 
