@@ -32,13 +32,13 @@ describe('the overview of three real nodes', () => {
     const overviews = watchCluster({ ...options, intervalMs: 100 });
     onTestFinished(() => void overviews.return(undefined));
     const first = (code: string) => shown(overviews, ({ problems }) => problems[0]?.code === code);
-    const leader = await eventually('the overview is healthy, and names the leader', async () => {
-      const healthy = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
+    const { healthy, leader } = await eventually('the overview is healthy, and names the leader', async () => {
+      const overview = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
       // A busy machine may replace the leader in between.
       const current = await cluster.leader();
-      expect(healthy).toMatchObject({ leader: current.id, canWrite: true });
-      return current;
+      return overview.leader === current.id ? { healthy: overview, leader: current } : undefined;
     });
+    expect(healthy.canWrite).toBe(true);
 
     leader.process.kill('SIGSTOP');
     const paused = await first('node-paused');

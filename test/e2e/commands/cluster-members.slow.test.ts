@@ -15,13 +15,17 @@ it('nodes that were removed while they were down are shown as removed, and stop 
     return status?.members.length === 4;
   });
   await cluster.kill('node3');
+  await cluster.leader();
   await cluster.kill('reader');
   await cluster.do('config set node1 node2');
 
   // They are not started as long as other nodes report that they were removed.
   const named = await cluster.run('cluster', 'start', 'node3');
   const start = await cluster.run('cluster', 'start');
-  const states = await statesOf(cluster);
+  // On a busy machine, the leader may be too slow for a single status request.
+  await expect
+    .poll(() => statesOf(cluster), { timeout: 60_000 })
+    .toEqual(['node1 running', 'node2 running', 'node3 removed', 'reader removed']);
   const pause = await cluster.run('cluster', 'pause', 'node3');
   await cluster.kill('node2');
   await eventually('node1 knows no leader', async () => (await cluster.status('node1'))?.leaderId === null);
@@ -42,7 +46,6 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   expect(named.stderr).toMatch(/^Error: node3 was removed from the cluster\.\n {2}raft cluster remove node3 /);
   const advice = `raft cluster remove node3 reader --dir ${cluster.dir}   # also removes them from the cluster directory\n`;
   expect(start).toMatchObject({ code: 0, stdout: expect.stringContaining(advice) });
-  expect(states).toEqual(['node1 running', 'node2 running', 'node3 removed', 'reader removed']);
   expect(pause).toMatchObject({
     code: 69,
     stderr: expect.stringMatching(/^Error: node3 is not running\.\n/),

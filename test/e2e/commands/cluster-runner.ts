@@ -25,12 +25,12 @@ const POLL_MS = 20;
 const WAIT_MS = 60_000;
 
 /**
- * `cluster up` has no flag for the election timeout, so each node preloads this. With a longer timeout, a removed node
- * would take longer to stop than `cluster up` waits.
+ * `cluster up` has no flag for the election timeout, so each new node preloads this. Keep the timeout below 2 s: a
+ * removed node takes up to twelve times as long to stop, and `cluster up` waits for 30 s.
  */
 const EXTEND_ELECTION_TIMEOUT = "if (process.argv[2] === 'node') process.argv.push('--election-timeout-ms=1500');";
 
-/** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
+/** For tests that expect no unplanned election: with the default timeout, a busy machine causes one now and then. */
 export const STEADY_LEADER: RunOptions = {
   env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(EXTEND_ELECTION_TIMEOUT)}` },
 };
@@ -40,23 +40,24 @@ export class TestCluster {
   readonly dir: string;
   readonly #remove: () => Promise<void>;
   readonly #started: RunningCommand[] = [];
+  readonly #runOptions: RunOptions;
 
-  private constructor(dir: string, remove: () => Promise<void>) {
+  private constructor(dir: string, remove: () => Promise<void>, runOptions: RunOptions) {
     this.dir = dir;
     this.#remove = remove;
+    this.#runOptions = runOptions;
   }
 
-  /** A directory for a cluster that the test starts itself. */
-  static async create(name = 'cluster'): Promise<TestCluster> {
+  /** A directory for a cluster that the test starts itself. `options` apply to each `run`. */
+  static async create(name = 'cluster', options: RunOptions = {}): Promise<TestCluster> {
     const { path, remove } = await temporaryDirectory();
-    return new TestCluster(join(path, name), remove);
+    return new TestCluster(join(path, name), remove, options);
   }
 
   /** A running cluster of `size` nodes, detached. */
   static async up(size: number, options: RunOptions = {}): Promise<TestCluster> {
-    const cluster = await TestCluster.create();
-    const flags = ['-n', String(size), '--base-port', '0', '--detach', '--dir', cluster.dir];
-    const up = await raft(['cluster', 'up', ...flags], options);
+    const cluster = await TestCluster.create(undefined, options);
+    const up = await cluster.run('cluster', 'up', '-n', String(size), '--base-port', '0', '--detach');
     if (up.code === 0) return cluster;
     await cluster[Symbol.asyncDispose]();
     throw new Error(`The cluster did not start: ${up.stderr}`);
@@ -64,7 +65,7 @@ export class TestCluster {
 
   /** Runs a command on this cluster to its end. */
   run(...args: readonly string[]): Promise<Ended> {
-    return raft([...patient(args), '--dir', this.dir]);
+    return raft([...patient(args), '--dir', this.dir], this.#runOptions);
   }
 
   /** Runs commands one after the other. Rejects if one fails. */

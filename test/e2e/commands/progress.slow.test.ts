@@ -51,7 +51,7 @@ describe('many commands from a file', () => {
   it('say what was applied if the cluster loses its majority', async () => {
     const { name: leader } = await cluster.leader();
     const others = (await cluster.read()).nodes.map(({ name }) => name).filter((name) => name !== leader);
-    const shown = terminal(['command', '-', '--timeout', '2', '--dir', cluster.dir], file);
+    const shown = terminal(['command', '-', '--timeout', '5', '--dir', cluster.dir], file);
     await shown.shows(/^Applying .* s left$/m);
     for (const name of others) await cluster.kill(name);
     const text = await shown.shows(/ended with (69|75)/);
@@ -59,6 +59,7 @@ describe('many commands from a file', () => {
     expect(text).toMatch(/Error: Lines? \d+.*: /);
     expect(text).toMatch(/Lines 1 to \d+ were applied\. To (send the rest|resend .* and continue): tail -n \+\d+ /);
     await cluster.do('cluster start');
+    await cluster.leader();
   });
 
   it('raft bench shows its time and rate, and says when the leader is lost', async () => {
