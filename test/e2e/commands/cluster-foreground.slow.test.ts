@@ -23,6 +23,7 @@ describe('a cluster in the foreground', () => {
     await shown;
     const [one, two] = await Promise.all(['node1', 'node2'].map((name) => cluster.node(name)));
     const remove = await cluster.run('cluster', 'remove', 'node1', '--json');
+    expect(remove.code, remove.stdout).toBe(0);
     await gone;
     await cluster.do('cluster remove node2 --purge');
     const pids = await cluster.pids();
@@ -30,7 +31,6 @@ describe('a cluster in the foreground', () => {
     const { code, stderr } = await up.ended;
     const again = await cluster.run('cluster', 'up', '-n', '1', '--detach');
 
-    expect(remove.code).toBe(0);
     expect(JSON.parse(remove.stdout)).toMatchObject({
       dir: cluster.dir,
       index: expect.any(Number),
