@@ -34,6 +34,7 @@ export function adoptLeaderCommit(draft: Draft, leaderCommit: LogIndex, matchedT
 function commitThrough(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.commitIndex = index;
+  if (getTermAt(state.log, index) === state.currentTerm) state.termsWithoutCommit = 0;
   settleProposals(draft, index);
   dropOldConfigurations(state);
 }

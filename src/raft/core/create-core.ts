@@ -73,6 +73,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     snapshot: restored.snapshot,
     nowMs: 0,
     electionDeadlineMs: 0,
+    termsWithoutCommit: 0,
     leaderContactMs: null,
     leaderlessSinceMs: 0,
     nextRequestId: options.firstRequestId,

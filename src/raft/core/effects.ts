@@ -70,7 +70,7 @@ export type TransferRejectReason =
   | 'transfer-in-progress'
   /** The target is not a voter; or no target was given, and the leader hears from no other voter. */
   | 'no-such-voter'
-  /** The target did not take over within an election timeout. */
+  /** The target did not take over in time. */
   | 'timed-out';
 
 /** The result of a client request. */
@@ -104,8 +104,9 @@ export interface CommittedRange {
 /**
  * What the runtime must do after a step. The order of the first three fields is the safety contract:
  *
- * 1. Send `sendBeforePersist` at once: a leader replicates in parallel with its own disk write (dissertation 10.2.1).
- *    But if that write changes hard state, for this step or another one batched with it, send them after the write.
+ * 1. Send `sendBeforePersist` at once: a leader replicates in parallel with its own disk write (dissertation 10.2.1),
+ *    and a follower answers heartbeats that concern only durable data. But if the write changes hard state, for this
+ *    step or another one batched with it, send them after the write.
  * 2. Make `persist` durable, in the order of its fields.
  * 3. Send `sendAfterPersist` when this persist and all earlier ones are durable, even if this step writes nothing:
  *    votes and acknowledgements promise that their data is on disk.

@@ -3,6 +3,7 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts';
 import { adoptLeaderCommit } from './commit.ts';
+import { isWaitingForDisk } from './disk-timing.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
 import { getFirstIndexOfTermAt, getTermAt } from './log.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
@@ -13,7 +14,8 @@ import { type CoreState, resetElectionTimer } from './state.ts';
 
 /**
  * Handles AppendEntries (figure 2). Every request gets a response, which is sent once all entries accepted so far are
- * durable. This also holds for a duplicate request, whose entries may still be being written.
+ * durable. This also holds for a duplicate request, whose entries may still be being written. The one exception is
+ * in `mayAnswerDuringWrite`.
  */
 export function receiveAppendEntries(draft: Draft, from: NodeId, requestId: number, request: AppendEntries): void {
   const { state } = draft;
@@ -22,7 +24,19 @@ export function receiveAppendEntries(draft: Draft, from: NodeId, requestId: numb
     return;
   }
   if (request.leaderCommit > state.leaderCommit) state.leaderCommit = request.leaderCommit;
-  reply(draft, from, requestId, acceptEntries(draft, request));
+  const message = acceptEntries(draft, request);
+  if (message.success && mayAnswerDuringWrite(state, request))
+    draft.sendBeforePersist.push({ to: from, requestId, message });
+  else reply(draft, from, requestId, message);
+}
+
+/**
+ * Whether the response to a heartbeat may overtake a write, because the term and the entries that it acknowledges are
+ * already durable. A slow disk then does not cost the leader its quorum. A hung disk still silences this node.
+ */
+function mayAnswerDuringWrite(state: CoreState, { term, prevLogIndex, entries }: AppendEntries): boolean {
+  const isDurable = entries.length === 0 && prevLogIndex <= state.durableIndex && term === state.durableTerm;
+  return isDurable && isWaitingForDisk(state);
 }
 
 /**

@@ -5,6 +5,7 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, createConfiguration, getQuorumSize, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
+import { isPeerDiskStalled } from './disk-timing.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
@@ -178,7 +179,7 @@ function checkNewVotersResponsive(
   { catchUps, isForced }: MembershipChange,
 ): ChangeAction | undefined {
   const isForcedAndUpToDate = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
-  const unresponsive = [...catchUps].filter(([id]) => !hasRecentContact(state, id) && !isForcedAndUpToDate(id));
+  const unresponsive = [...catchUps].filter(([id]) => !isResponsive(state, id) && !isForcedAndUpToDate(id));
   if (unresponsive.length === 0) return undefined;
   const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0 ? { type: 'wait' } : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
@@ -225,13 +226,15 @@ function findQuorumRisk(
   assumedAlive: readonly Member[],
 ): ChangeRefusal | undefined {
   const { voters } = change.target;
-  const silent = voters
-    .map(({ id }) => id)
-    .filter((id) => !hasRecentContact(state, id) && !containsId(assumedAlive, id));
+  const silent = voters.map(({ id }) => id).filter((id) => !isResponsive(state, id) && !containsId(assumedAlive, id));
   const quorum = getQuorumSize(voters.length);
   if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
   const reserved = voters.map(({ id }) => id).filter((id) => change.reserved.includes(id) && !silent.includes(id));
   return voters.length - silent.length - reserved.length < quorum ? { reason: 'stop-reserved', reserved } : undefined;
+}
+
+function isResponsive(state: CoreState, id: NodeId): boolean {
+  return hasRecentContact(state, id) && !isPeerDiskStalled(state, id);
 }
 
 function rejectChange(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {
@@ -288,7 +291,7 @@ function trackCatchUps(
     const status = catchUp.isDone ? 'done' : advanceCatchUp(state, catchUp, id);
     catchUp.isDone = status === 'done';
     // A learner that has caught up counts as making progress for as long as it responds.
-    if (catchUp.isDone && hasRecentContact(state, id)) catchUp.progressMs = state.nowMs;
+    if (catchUp.isDone && isResponsive(state, id)) catchUp.progressMs = state.nowMs;
     if (status === 'failed') behind.push(id);
     if (status === 'under-way') isUnderWay = true;
   }
@@ -306,11 +309,13 @@ function advanceCatchUp(state: CoreState, catchUp: CatchUp, id: NodeId): CatchUp
   if (matchIndex < catchUp.throughIndex) return hasStalled(state, catchUp) ? 'failed' : 'under-way';
   // This round was shorter than an election timeout, so the remaining lag is small (dissertation 4.2.1).
   if (state.nowMs - catchUp.roundBeganMs <= state.options.electionTimeoutMsMin) return 'done';
+  // On slow disks no round is that short. A learner that has every committed entry keeps up with the majority.
+  if (matchIndex >= state.commitIndex) return 'done';
   if (catchUp.round >= CATCH_UP_ROUNDS_MAX) return 'failed';
   catchUp.round++;
   catchUp.roundBeganMs = state.nowMs;
   catchUp.throughIndex = state.log.lastIndex;
-  return matchIndex >= catchUp.throughIndex ? 'done' : 'under-way';
+  return 'under-way';
 }
 
 function hasStalled(state: CoreState, { progressMs }: CatchUp): boolean {

@@ -146,16 +146,24 @@ function rewindProgress(state: CoreState, progress: PeerProgress, request: InFli
 function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   if (state.nowMs < progress.pausedUntilMs) return;
+  const maySendBare = countInFlight(progress, 'heartbeat') < HEARTBEATS_IN_FLIGHT_MAX;
   if (maySendAppend(state, progress)) {
-    if (progress.nextIndex <= state.log.lastIndex) replicateTo(draft, peer, progress);
-    else sendNextEntries(draft, peer, progress, []);
-    return;
+    if (progress.nextIndex <= state.log.lastIndex) return replicateTo(draft, peer, progress);
+    if (!maySendBare || !hasDeferredEmptyAppend(progress)) return sendNextEntries(draft, peer, progress, []);
   }
-  if (countInFlight(progress, 'heartbeat') >= HEARTBEATS_IN_FLIGHT_MAX) return;
-  // No append may be sent now, so send a bare heartbeat. Its prevLogIndex is matchIndex, or 0 if that entry was
-  // compacted. Either passes the peer's consistency check, whether or not the entries in flight arrive.
+  if (!maySendBare) return;
+  // The prevLogIndex of a bare heartbeat is matchIndex, or 0 if that entry was compacted. Either passes the peer's
+  // consistency check, whether or not the entries in flight arrive.
   const prevLogIndex = progress.matchIndex < state.log.baseIndex ? INDEX_ZERO : progress.matchIndex;
   sendAppendEntries(draft, peer, progress, prevLogIndex, [], 'heartbeat');
+}
+
+/**
+ * Whether an empty append follows unacknowledged entries. It reveals if they were lost, but otherwise its response
+ * waits for the peer's disk, unlike that of a bare heartbeat. So one is enough.
+ */
+function hasDeferredEmptyAppend({ flights, matchIndex }: PeerProgress): boolean {
+  return [...flights.values()].some(({ bytes, prevLogIndex }) => bytes === 0 && prevLogIndex > matchIndex);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Role } from './effects.ts';
 import { abandonMembershipChange, abandonProposals, rejectReads } from './outcomes.ts';
 import { resetPeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
-import { isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
+import { getElectionBackoff, isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
 import { abortTransfer, completeTransfer, rejectHeldProposals } from './transfer.ts';
 
 /** Why a node became a follower. The reason determines what happens to pending proposals. */
@@ -27,6 +27,7 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
   const wasLeader = state.role === 'leader';
   if (newTerm > state.currentTerm) {
     state.currentTerm = newTerm;
+    state.termsWithoutCommit++;
     state.votedFor = null;
     state.leaderId = null;
     draft.hardStateChanged = true;
@@ -61,9 +62,9 @@ export function becomePreCandidate(draft: Draft): void {
     enterRole(draft, 'pre-candidate', 'it did not hear from a leader for an election timeout');
   }
   resetPreVoteTimer(state);
-  // Keep a recent ballot (vote tally): on a slow network, responses can arrive after the pre-vote is retried.
+  // Keep a recent ballot (vote tally): on a slow network or host, responses can arrive after the pre-vote is retried.
   const hasRecentBallot =
-    state.ballot !== null && state.nowMs - state.ballot.beganMs < state.options.electionTimeoutMsMin;
+    state.ballot !== null && state.nowMs - state.ballot.beganMs < state.options.electionTimeoutMsMax;
   if (hasRecentBallot) return;
   state.ballot = {
     requests: new Map(),
@@ -80,6 +81,7 @@ export type CampaignReason = 'pre-vote-won' | 'transfer';
 export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   const { state } = draft;
   state.currentTerm = term(state.currentTerm + 1);
+  state.termsWithoutCommit++;
   state.votedFor = state.options.id;
   draft.hardStateChanged = true;
   state.leaderId = null;
@@ -111,7 +113,7 @@ export function becomeLeader(draft: Draft): void {
   state.mayBeBlockingElection = false;
   abortTransfer(draft);
   resetPeers(state);
-  state.quorumGraceUntilMs = state.nowMs + state.options.electionTimeoutMsMax;
+  state.quorumGraceUntilMs = state.nowMs + getElectionBackoff(state) * state.options.electionTimeoutMsMax;
   state.termStartIndex = logIndex(state.log.lastIndex + 1);
   const noop = {
     index: state.termStartIndex,

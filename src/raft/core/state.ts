@@ -94,6 +94,8 @@ export interface PeerProgress {
   contactMs: number | null;
   /** How long the latest response took; infinite before the first, and after a lost request. */
   roundTripMs: number;
+  /** How long the peer took for its latest acknowledgement of data; null before the first. */
+  writeMs: number | null;
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
@@ -125,7 +127,8 @@ export interface Ballot {
   /** Maps the id of each unanswered request to the voter that it was sent to. */
   readonly requests: Map<number, NodeId>;
   readonly granted: Set<NodeId>;
-  readonly beganMs: number;
+  /** Moved forward by a pause of the process. */
+  beganMs: number;
   /** The `PendingPersist.sequence` of the disk write that saves the node's own vote; null in a pre-vote. */
   readonly ownVoteSequence: number | null;
   /** Whether the leader requested this election. */
@@ -161,7 +164,7 @@ export interface Transfer {
 /** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
 export interface PendingPersist {
   readonly sequence: number;
-  /** When the write started, or when the process last resumed, so that a pause does not look like a slow disk. */
+  /** When the write started. Moved forward by a pause of the process, which must not look like a slow disk. */
   sinceMs: number;
   /** Entries up to this index are durable after the write. Lowered when a later step truncates the log. */
   lastIndex: LogIndex;
@@ -185,7 +188,7 @@ export interface CoreState {
   hasBeenMember: boolean;
   /**
    * When this node first learned of its removal, from a peer or from its own log. Null again after contact with a
-   * leader, after winning an election, or after a pause of the process.
+   * leader, or after winning an election. Moved forward by a pause of the process.
    */
   removalReportedMs: number | null;
   /**
@@ -240,11 +243,13 @@ export interface CoreState {
   /** The core's monotonic clock: the sum of all ticks. All other times except `wallMs` are points on it. */
   nowMs: number;
   electionDeadlineMs: number;
+  /** How many terms this node has entered since it last saw a leader commit an entry of its own term. */
+  termsWithoutCommit: number;
   /** When this node last heard from the current leader; null if not known. */
   leaderContactMs: number | null;
   /**
    * The start of the current time without a leader: when this node last heard from any leader, stepped down as a
-   * non-voter, started, or resumed after a pause.
+   * non-voter, or started. Moved forward by a pause of the process.
    */
   leaderlessSinceMs: number;
   nextRequestId: number;
@@ -318,10 +323,22 @@ function isSelf({ options }: CoreState, { id, incarnation }: Member): boolean {
   return incarnation === null ? containsId(options.configuration.voters, id) : incarnation === options.incarnation;
 }
 
+const ELECTION_BACKOFF_MAX = 8;
+
+/**
+ * Returns the factor by which election timeouts are lengthened. It doubles with each failed election, so that a slow
+ * majority eventually has time to vote. Voters back off too, or they would interrupt their own candidate.
+ */
+export function getElectionBackoff({ termsWithoutCommit }: CoreState): number {
+  const failedElections = Math.max(0, termsWithoutCommit - 1);
+  return Math.min(2 ** failedElections, ELECTION_BACKOFF_MAX);
+}
+
 /** Chooses a new random election timeout, which makes split votes rare (§5.2). */
 export function resetElectionTimer(state: CoreState): void {
   const { electionTimeoutMsMin, electionTimeoutMsMax } = state.options;
-  state.electionDeadlineMs = state.nowMs + nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
+  const timeoutMs = nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
+  state.electionDeadlineMs = state.nowMs + getElectionBackoff(state) * timeoutMs;
 }
 
 /** A pre-candidate retries after a random number of heartbeat intervals in this range. */

@@ -1,6 +1,7 @@
 // Everything that a clock tick drives: election timeouts, heartbeats, request timeouts, and the leader's checks of
 // its quorum and its disk.
 
+import { isLeaderDiskStalled, isWaitingForDisk } from './disk-timing.ts';
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
 import { advanceMembershipChange } from './membership-change.ts';
@@ -8,19 +9,29 @@ import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
 import { isQuorum } from './quorum.ts';
 import { computeHeartbeatDueMs, expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, resetElectionTimer } from './state.ts';
+import type { CoreState } from './state.ts';
 import { handOverLeadership, tickTransfer } from './transfer.ts';
+
+/**
+ * A pause advances the timers by this fraction of an election timeout. It is small, so that a follower reads the
+ * heartbeats that arrived meanwhile before it campaigns, but not zero, so that timers expire between any pauses.
+ */
+const COUNTED_PAUSE_TIMEOUTS = 1 / 5;
 
 /** Advances the clock. A jump of more than the minimum election timeout means that this process was paused. */
 export function receiveTick(draft: Draft, elapsedMs: number): void {
   const { state } = draft;
+  const { electionTimeoutMsMin } = state.options;
+  const isPause = elapsedMs > electionTimeoutMsMin;
+  const countedMs = isPause ? COUNTED_PAUSE_TIMEOUTS * electionTimeoutMsMin : elapsedMs;
   state.nowMs += elapsedMs;
-  if (elapsedMs > state.options.electionTimeoutMsMin) resumeAfterPause(state);
+  if (isPause) resumeAfterPause(state, elapsedMs - countedMs);
   if (state.role === 'leader') {
     tickLeader(draft);
     return;
   }
   tickTransfer(draft);
+  if (isWaitingForDisk(state)) delayElectionForWrite(state, countedMs);
   if (state.nowMs >= state.electionDeadlineMs) campaign(draft);
 }
 
@@ -43,15 +54,37 @@ export function computeTickDelayMs(state: CoreState): number {
   return Math.max(regularDelayMs, dueMs - nowMs + 1);
 }
 
-/** Resets all timers, so that a pause counts neither as contact with other nodes nor as their failure. */
-function resumeAfterPause(state: CoreState): void {
-  resetElectionTimer(state);
-  for (const progress of state.peers.values()) progress.contactMs = null;
-  for (const pendingPersist of state.pendingPersists) pendingPersist.sinceMs = state.nowMs;
-  for (const catchUp of state.change?.catchUps.values() ?? []) catchUp.progressMs = state.nowMs;
-  state.removalReportedMs = null;
-  state.leaderlessSinceMs = state.nowMs;
-  state.quorumGraceUntilMs = state.nowMs + state.options.electionTimeoutMsMin;
+/**
+ * Delays the timers, so that a pause counts neither as contact with other nodes nor as their failure. Resetting them
+ * instead would keep them from ever expiring in a process that pauses repeatedly.
+ */
+function resumeAfterPause(state: CoreState, pausedMs: number): void {
+  state.electionDeadlineMs += pausedMs;
+  state.leaderlessSinceMs += pausedMs;
+  state.quorumGraceUntilMs += pausedMs;
+  if (state.removalReportedMs !== null) state.removalReportedMs += pausedMs;
+  if (state.ballot !== null) state.ballot.beganMs += pausedMs;
+  for (const pendingPersist of state.pendingPersists) pendingPersist.sinceMs += pausedMs;
+  for (const catchUp of state.change?.catchUps.values() ?? []) catchUp.progressMs += pausedMs;
+  // A leader gets time to reach its majority again only if that majority has answered since the previous pause.
+  if (isQuorum(state.configuration, (id) => hasRecentContact(state, id, Number.POSITIVE_INFINITY)))
+    state.quorumGraceUntilMs = Math.max(state.quorumGraceUntilMs, state.nowMs + state.options.electionTimeoutMsMin);
+  for (const progress of state.peers.values()) {
+    progress.contactMs = null;
+    if (progress.readingSinceMs !== null) progress.readingSinceMs += pausedMs;
+  }
+}
+
+/** A voter may need two writes: one for the new term, if it learns of that first, and one for its vote. */
+const VOTER_WRITES_MAX = 2;
+
+/**
+ * The election timer stands still during a write, because the leader may be silent while it awaits the result. In an
+ * election, the timer also allows for the writes of the other voters, whose disks are probably as slow.
+ */
+function delayElectionForWrite(state: CoreState, writingMs: number): void {
+  const othersMs = state.leaderId === null ? VOTER_WRITES_MAX * writingMs : 0;
+  state.electionDeadlineMs += writingMs + othersMs;
 }
 
 function tickLeader(draft: Draft): void {
@@ -60,7 +93,7 @@ function tickLeader(draft: Draft): void {
     becomeFollower(draft, state.currentTerm, null, 'quorum-lost');
     return;
   }
-  if (isDiskStalled(state)) {
+  if (isLeaderDiskStalled(state)) {
     handOverLeadership(draft);
     becomeFollower(draft, state.currentTerm, null, 'disk-stalled');
     return;
@@ -71,29 +104,6 @@ function tickLeader(draft: Draft): void {
   dropUnresponsiveRemovedPeers(state);
   advanceMembershipChange(draft);
   if (state.role === 'leader') sendDueHeartbeats(draft);
-}
-
-/** How long a leader waits for a disk write, in election timeouts. */
-const WRITE_STALL_TIMEOUTS = 2;
-
-/**
- * How long a leader waits for a disk read, in election timeouts. This is longer than for a write, because a slow read
- * delays only one peer. Reads are still checked: a leader with a full proposal queue writes nothing, so only a read
- * can reveal that its disk hangs.
- */
-const READ_STALL_TIMEOUTS = 10;
-
-/**
- * Whether a disk read or write has been pending for too long. A leader with a hung disk could send heartbeats forever
- * without completing any request, so it steps down. It cannot be reelected until that disk stores its own vote.
- */
-function isDiskStalled(state: CoreState): boolean {
-  const readCutoffMs = state.nowMs - READ_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
-  for (const { readingSinceMs } of state.peers.values())
-    if (readingSinceMs !== null && readingSinceMs < readCutoffMs) return true;
-  const oldestWrite = state.pendingPersists[0];
-  if (oldestWrite === undefined) return false;
-  return state.nowMs - oldestWrite.sinceMs > WRITE_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 /** CheckQuorum: a leader without a majority steps down, so that clients look for another (dissertation 6.2). */

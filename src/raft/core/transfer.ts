@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
+import { deriveTimeouts } from '../timing.ts';
 import type { Draft } from './draft.ts';
 import type { TransferRejectReason } from './effects.ts';
 import { hasRecentContact } from './peers.ts';
@@ -9,8 +10,7 @@ import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } f
 
 /**
  * Starts a leadership transfer (dissertation 3.10): the target receives the rest of the log, then TimeoutNow.
- * Proposals are buffered meanwhile. If the transfer does not succeed within an election timeout, this node continues
- * as the leader.
+ * Proposals are buffered meanwhile. If the transfer does not succeed in time, this node continues as the leader.
  */
 export function receiveTransferRequest(draft: Draft, transferId: number, requestedTarget: NodeId | null): void {
   const { state } = draft;
@@ -24,9 +24,18 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
-  const deadlineMs = state.nowMs + state.options.electionTimeoutMsMax;
+  const deadlineMs = state.nowMs + computeTransferLimitMs(state, target);
   state.transfer = { transferId, target, deadlineMs, sentMs: null };
   advanceTransfer(draft);
+}
+
+/** The most syncs in a row: two for the target to catch up, two for its vote, and four for a voter's term and vote. */
+const TRANSFER_SYNCS = 8;
+
+/** Allows an election timeout, and the time that disks as slow as the target's need. */
+function computeTransferLimitMs({ options, peers }: CoreState, target: NodeId): number {
+  const syncsMs = TRANSFER_SYNCS * (peers.get(target)?.writeMs ?? 0);
+  return options.electionTimeoutMsMax + Math.min(syncsMs, deriveTimeouts(options).diskMs);
 }
 
 /** Sends TimeoutNow once the target has the complete log, and repeats it because it may be lost. */

@@ -14,14 +14,14 @@ const PRNG = createPrng(0);
 export function normalize(core: CoreState): void {
   for (const peer of core.peers.values()) {
     const pausedUntilMs = Math.max(0, peer.pausedUntilMs - core.nowMs);
-    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0 });
+    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0, writeMs: null });
     // These matter only for large entries, reads and removals.
     reset(peer, { flow: createFlowControl(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
     for (const flight of peer.flights.values())
       reset(flight, { sentAtMs: 0, delivered: { bytes: 0, sinceMs: 0 }, leaderCommit: INDEX_ZERO });
   }
   reset(core, { nowMs: 0, leaderContactMs: null, electionDeadlineMs: 100, quorumGraceUntilMs: 100 });
-  reset(core, { prng: copy(PRNG), nextRequestId: 1 });
+  reset(core, { prng: copy(PRNG), nextRequestId: 1, termsWithoutCommit: 0 });
   // These matter only for responses to clients, which the search does not check.
   reset(core, { proposals: [], pendingProposalBytes: 0, leaderCommit: INDEX_ZERO });
   if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null });

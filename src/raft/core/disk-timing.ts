@@ -1,0 +1,58 @@
+// Tells a slow disk from a hung one (docs/internals/decisions/0029-slow-hosts.md). These rules only decide how long a
+// node waits. What counts as a vote or as durable never depends on them.
+
+import type { NodeId } from '../model/brands.ts';
+import { deriveTimeouts } from '../timing.ts';
+import { computeQuorumValue } from './quorum.ts';
+import type { CoreState } from './state.ts';
+
+/** A write may take this many times as long as on other nodes, because some need several syncs. */
+const WRITE_TIME_RATIO_MAX = 4;
+
+/** By how many election timeouts a leader's write may exceed that. */
+const LEADER_WRITE_GRACE_TIMEOUTS = 2;
+
+/** Whether this node has a disk write in progress that is not hung. */
+export function isWaitingForDisk({ pendingPersists: [oldestWrite], nowMs, options }: CoreState): boolean {
+  return oldestWrite !== undefined && nowMs - oldestWrite.sinceMs <= deriveTimeouts(options).diskMs;
+}
+
+/**
+ * Whether the leader's disk is hung, or far slower than those of a majority that could replace it. Such a leader could
+ * send heartbeats forever without completing any request, so it steps down. It cannot be reelected until that disk
+ * stores its own vote.
+ */
+export function isLeaderDiskStalled(state: CoreState): boolean {
+  const { nowMs, options, peers, pendingPersists } = state;
+  const { diskMs } = deriveTimeouts(options);
+  // A leader with a full proposal queue writes nothing, so only a read can reveal that its disk hangs.
+  for (const { readingSinceMs } of peers.values())
+    if (readingSinceMs !== null && nowMs - readingSinceMs > diskMs) return true;
+  const writingForMs = nowMs - (pendingPersists[0]?.sinceMs ?? nowMs);
+  const graceMs = LEADER_WRITE_GRACE_TIMEOUTS * options.electionTimeoutMsMax;
+  if (writingForMs <= graceMs) return false;
+  const othersMs = estimateQuorumWriteMs(state, /* leaderWriteMs */ Number.POSITIVE_INFINITY);
+  return writingForMs > Math.min(diskMs, graceMs + WRITE_TIME_RATIO_MAX * othersMs);
+}
+
+/** Whether a peer takes far longer than the majority to acknowledge entries. It may still answer heartbeats. */
+export function isPeerDiskStalled(state: CoreState, id: NodeId): boolean {
+  const quorumMs = estimateQuorumWriteMs(state, /* leaderWriteMs */ 0);
+  return getPendingWriteAgeMs(state, id) > state.options.electionTimeoutMsMax + WRITE_TIME_RATIO_MAX * quorumMs;
+}
+
+/** Returns how long the fastest quorum takes to store entries, judging by each peer's last and current write. */
+function estimateQuorumWriteMs(state: CoreState, leaderWriteMs: number): number {
+  const estimateWriteMs = (id: NodeId) =>
+    id === state.options.id
+      ? leaderWriteMs
+      : Math.max(state.peers.get(id)?.writeMs ?? Number.POSITIVE_INFINITY, getPendingWriteAgeMs(state, id));
+  // Negated, because `computeQuorumValue` prefers high values.
+  return -computeQuorumValue(state.configuration, (id) => -estimateWriteMs(id));
+}
+
+/** Returns how long a peer's oldest request with data has been in flight; 0 if there is none. */
+function getPendingWriteAgeMs({ peers, nowMs }: CoreState, id: NodeId): number {
+  for (const { bytes, sentAtMs } of peers.get(id)?.flights.values() ?? []) if (bytes > 0) return nowMs - sentAtMs;
+  return 0;
+}
