@@ -6,7 +6,6 @@ import {
   FORWARD_COMMANDS_MAX,
   FORWARD_CONNECTIONS_MAX,
   MEMBERSHIP_CHANGE_WAIT_MS_MAX,
-  REQUEST_TIMEOUT_MS,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
@@ -24,6 +23,7 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
+import type { Timeouts } from '../raft/timing.ts';
 import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/admin-json.ts';
 import {
   buildCallerHeader,
@@ -45,11 +45,12 @@ export interface HttpForwarderOptions {
   /** Sent with each request, so that a node of another cluster rejects it. */
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
+  readonly timeouts: Pick<Timeouts, 'peerSilenceMs' | 'requestMs'>;
   /** Replaces the HTTP transport. The simulator sets it. */
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
-/** `timeoutMs` defaults to `REQUEST_TIMEOUT_MS`. */
+/** `timeoutMs` defaults to `Timeouts.requestMs`. */
 type ForwardRequest = Pick<ExchangeRequest, 'path' | 'body' | 'signal' | 'truncatesResponse'> &
   Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs'>>;
 
@@ -174,7 +175,7 @@ export class HttpForwarder implements Forwarder {
     const send =
       this.#options.exchange ?? ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
     return send(url, {
-      timeoutMs: REQUEST_TIMEOUT_MS,
+      timeoutMs: this.#options.timeouts.requestMs,
       ...request,
       method: 'POST',
       headers: {
@@ -192,7 +193,8 @@ export class HttpForwarder implements Forwarder {
   #getPool(url: string): Pool {
     const existing = this.#pools.get(url);
     if (existing !== undefined) return existing;
-    const pool = openPool(url, FORWARD_CONNECTIONS_MAX, this.#options.credentials);
+    const { credentials, timeouts } = this.#options;
+    const pool = openPool(url, FORWARD_CONNECTIONS_MAX, credentials, { connectMs: timeouts.peerSilenceMs });
     this.#pools.set(url, pool);
     return pool;
   }

@@ -5,7 +5,7 @@ import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
 import type { NodeReport } from '../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { MEMBERS_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
+import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
@@ -96,21 +96,21 @@ export class HttpNetwork implements Network {
   }
 
   async open(node: NetworkNode): Promise<Connection> {
-    const { self } = node;
+    const { self, timeouts } = node;
     const { machine, logger, protocol = 'stream', faultyLinks, moved, dataDir, tls } = this.#options;
     const credentials = tls?.credentials;
     if (tls !== undefined && protocol === 'http')
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
     const warningLogger = new RateLimitedLogger(logger);
     const tlsRejectedUrls = new Set<string>();
-    const directDial = createSocketDialer(tls, (url, problem, cause) => {
+    const directDial = createSocketDialer(tls, timeouts.peerSilenceMs, (url, problem, cause) => {
       // Bound the set: unknown peers can announce any number of addresses.
       if (tlsRejectedUrls.size >= MEMBERS_MAX) tlsRejectedUrls.clear();
       if (isCertificateProblem(cause)) tlsRejectedUrls.add(url);
       warningLogger.warn(`Could not connect to ${url}: ${problem}.`);
     });
     const dial = faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
-    const wire = protocol === 'http' ? new HttpWire() : new StreamWire({ dial, clock: systemClock });
+    const wire = protocol === 'http' ? new HttpWire(timeouts) : new StreamWire({ dial, clock: systemClock, timeouts });
     const transport = new PeerTransport({
       ...node,
       moved,
@@ -131,6 +131,7 @@ export class HttpNetwork implements Network {
     const forwarder = new HttpForwarder({
       clusterId,
       credentials,
+      timeouts,
       findMemberUrl: (id) => this.#getUrlIfAllowed(transport.findMemberUrl(id)),
     });
     this.#forwarder = forwarder;
@@ -142,7 +143,7 @@ export class HttpNetwork implements Network {
       (id) => transport.findMemberUrl(id),
       (message) => warningLogger.warn(message),
     );
-    const peerRoutes = createPeerRoutes(self.id, receive, format1PeerGuard);
+    const peerRoutes = createPeerRoutes(self.id, receive, timeouts.peerResponseMs, format1PeerGuard);
     this.#httpServer.serve(
       addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(node)], this.#options.version),
       {
@@ -162,7 +163,7 @@ export class HttpNetwork implements Network {
       transport,
       forward: forwarder,
       setMembers: (members) => transport.setMembers(members),
-      identify: (address) => identifyPeer(address, credentials).then((peer) => this.#checkPeerMachine(address, peer)),
+      identify: (address) => this.#identifyMember(address, timeouts.peerSilenceMs),
       askUptime: async (id) => {
         const result = await this.#probePeer(id);
         return result?.type === 'report' ? result.report.stats.uptimeMs : undefined;
@@ -185,7 +186,7 @@ export class HttpNetwork implements Network {
     return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #buildClientRoutes({ self, commands }: NetworkNode) {
+  #buildClientRoutes({ self, commands, timeouts }: NetworkNode) {
     const { machine, version, tls, healed } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
@@ -194,6 +195,7 @@ export class HttpNetwork implements Network {
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
       healed,
+      readyTimeoutMs: timeouts.readyMs,
       node: {
         clusterId,
         incarnation,
@@ -206,13 +208,15 @@ export class HttpNetwork implements Network {
   }
 
   /**
-   * Checks that a future member runs a compatible state machine, and returns `peer` with that machine's command names.
+   * Fetches a future member's identity and command names, and checks that it runs a compatible state machine.
    * A built-in or unnamed machine needs no check here: the nodes then compare machines in their hello headers.
    */
-  async #checkPeerMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
-    const { machine } = this.#options;
+  async #identifyMember({ id, url }: PeerAddress, timeoutMs: number): Promise<IdentifiedNode> {
+    const { machine, tls } = this.#options;
+    if (url === undefined) throw new RaftError('usage', `Node ${id} has no address.`);
+    const peer = await identifyPeer(url, tls?.credentials, timeoutMs);
     if (machine === null || isBuiltInName(machine)) return peer;
-    const result = await this.#peerProbe.fetchReport(url, { timeoutMs: PEER_TIMEOUT_MS });
+    const result = await this.#peerProbe.fetchReport(url, { timeoutMs });
     if (result.type !== 'report')
       throw new RaftError('unreachable', `Node ${id} at ${url} does not report its status.`);
     const { machine: peerMachine, commands } = result.report.status;
@@ -241,9 +245,12 @@ export class HttpNetwork implements Network {
 }
 
 /** Fetches the identity of the node at a peer address. Throws `unsupported` if it does not report its cluster. */
-async function identifyPeer({ id, url }: PeerAddress, credentials: Credentials | undefined): Promise<IdentifiedNode> {
-  if (url === undefined) throw new RaftError('usage', `Node ${id} has no address.`);
-  const { id: reportedId, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials);
+async function identifyPeer(
+  url: string,
+  credentials: Credentials | undefined,
+  timeoutMs: number,
+): Promise<IdentifiedNode> {
+  const { id: reportedId, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials, timeoutMs);
   if (clusterId !== null && incarnation !== null) return { id: reportedId, clusterId, incarnation, levelMax };
   throw new RaftError(
     'unsupported',

@@ -35,7 +35,7 @@ export class LocalHub {
         const transport = new PeerTransport({
           ...node,
           clock: systemClock,
-          wire: this.#network.createWire(id),
+          wire: this.#network.createWire(id, node.timeouts.peerResponseMs),
           format: IDENTITY_FORMAT_VERSION,
           // A custom state machine has no name. `run` is a random id for this start of the server.
           machine: null,

@@ -13,6 +13,7 @@ import type { Entry } from './model/entry.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
 import type { ClientCommand, MembershipRequest, MembershipResult, SeriesResult, TransferResult } from './service.ts';
 import type { LinkStats } from './stats.ts';
+import type { Timeouts } from './timing.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
@@ -242,6 +243,7 @@ export interface NetworkNode {
   /** Returns the cluster's feature level. A node that does not support that level cannot take part. */
   level(): number;
   readonly startCount: number;
+  readonly timeouts: Timeouts;
   readonly members: KnownMembers;
   /** Whether the selected nodes are a majority of the voters; of both groups in a joint configuration. */
   isQuorum(includes: (id: NodeId) => boolean): boolean;

@@ -43,6 +43,7 @@ import type {
 import { READ_TYPED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
+import { deriveTimeouts } from './timing.ts';
 
 /**
  * A Raft server: runs the consensus core with its storage, state machine and network. Create it, set the initial
@@ -195,7 +196,7 @@ export class Server implements RaftService {
   }
 
   async finishUpgrade(options: RequestOptions = {}): Promise<UpgradeResult> {
-    return await this.#requireRunning().clusterLevel.finishUpgrade(toWaitLimits(options));
+    return await this.#requireRunning().clusterLevel.finishUpgrade(toWaitLimits(options, this.#options.timing));
   }
 
   async readLog(from: LogIndex): Promise<LogPage> {
@@ -277,6 +278,7 @@ export class Server implements RaftService {
       level: () => this.#runningServer?.clusterLevel.current ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,
+      timeouts: deriveTimeouts(core.options),
       members: getKnownMembers(core),
       isQuorum: (includes) => isQuorum(core.configuration, includes),
       voters: () => getVoterGroups(core.configuration),

@@ -21,7 +21,7 @@ export type Consistency =
 export interface RequestOptions {
   /** Cancels the wait for the result. A command that was already appended may still be committed. */
   readonly signal?: AbortSignal;
-  /** How long to wait for the result. Default: `REQUEST_TIMEOUT_MS`. */
+  /** How long to wait for the result. Default: 10 s, or five maximum election timeouts if that is longer. */
   readonly timeoutMs?: number;
   /** Whether another node forwarded the request. If so, a non-leader throws `no-leader` and does not forward it. */
   readonly forwarded?: boolean;

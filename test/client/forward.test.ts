@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { decodeSessionId } from '../../src/raft/model/session-command.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/timing.ts';
 
 const LEADER = nodeId('13529762455909600464');
 const COMMAND = { command: encodeUtf8('put a 1'), place: undefined };
@@ -31,6 +32,7 @@ describe('a request that a follower forwards to the leader', () => {
     if (listener === undefined) await stop();
     else closing.push(stop);
     const forward = new HttpForwarder({
+      timeouts: deriveTimeouts(DEFAULT_TIMING),
       findMemberUrl: (id) => (id === LEADER ? `http://127.0.0.1:${port}` : undefined),
       clusterId: 'cluster-a',
       credentials: undefined,

@@ -76,7 +76,7 @@ describe('the limits of docs/reference/output.md', () => {
 function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine: 'kv' };
   const users = createClientRoutes({ service: fakeService({}), node });
-  const served = addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '');
+  const served = addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}, 1_000), ...users], '');
   const routes = [...served, PEER_STREAM_ACCESS];
   const roles = new Map<string, string[]>();
   for (const { method, path, role } of routes) {

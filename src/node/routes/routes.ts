@@ -46,6 +46,8 @@ import { handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
+  /** Default: `READY_TIMEOUT_MS`. */
+  readonly readyTimeoutMs?: number;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
   /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports the disk's current status. */
@@ -122,7 +124,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       body: renderPrometheusMetrics(buildNodeReport(options)),
     })),
     createLivenessRoute(),
-    createGetRoute(PATHS.ready, null, () => handleReadiness(service)),
+    createGetRoute(PATHS.ready, null, () => handleReadiness(options)),
   ];
 }
 
@@ -256,9 +258,9 @@ function parseConsistency(request: FastPathRequest): Consistency {
   });
 }
 
-async function handleReadiness(service: RaftService): Promise<RouteResponse> {
+async function handleReadiness({ service, readyTimeoutMs }: ClientRoutesOptions): Promise<RouteResponse> {
   try {
-    await service.ready({ timeoutMs: READY_TIMEOUT_MS });
+    await service.ready({ timeoutMs: readyTimeoutMs ?? READY_TIMEOUT_MS });
     return { status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ready\n' };
   } catch (error) {
     return buildErrorResponse(toRaftError(error), 503);

@@ -99,7 +99,7 @@ export class ClientRequests {
         .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
     if (this.#deps.core.role !== 'leader') return this.#sendToLeader([request], options, {}).then(getFirstResult);
-    return this.#propose(request, toWaitLimits(options)).catch((error: unknown) => {
+    return this.#propose(request, this.#toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
       return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
     });
@@ -125,7 +125,7 @@ export class ClientRequests {
 
   /** Proposes the leader's own command, which is never forwarded and may use the reserved disk space. */
   async submitInternalCommand(command: Uint8Array): Promise<CommandResult> {
-    return await this.#propose({ command, place: undefined, isInternal: true }, toWaitLimits({}));
+    return await this.#propose({ command, place: undefined, isInternal: true }, this.#toWaitLimits({}));
   }
 
   /** Before it runs the query, the confirmed leader awaits `onConfirmed` with the term in which the query arrived. */
@@ -183,7 +183,7 @@ export class ClientRequests {
   /** Implements `RaftService.ready`. A follower also waits to apply its backlog: it may become the leader any time. */
   async waitUntilReady(options: RequestOptions): Promise<void> {
     const { core, applier } = this.#deps;
-    const limits = toWaitLimits(options);
+    const limits = this.#toWaitLimits(options);
     if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =
       core.role === 'leader'
@@ -209,7 +209,7 @@ export class ClientRequests {
   /** Implements `RaftService.snapshot`. */
   async takeSnapshot(options: RequestOptions): Promise<StateSnapshot> {
     const { applier, machine, self } = this.#deps;
-    await applier.waitUntilApplied(await this.readIndex(options), toWaitLimits(options));
+    await applier.waitUntilApplied(await this.readIndex(options), this.#toWaitLimits(options));
     // Read the last applied log position and take the snapshot with no `await` in between, so that they match.
     const { position } = applier;
     const state = machine.snapshot();
@@ -225,7 +225,7 @@ export class ClientRequests {
   /** Not retried after a leader change, because the next leader may be completing the same change. */
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
     validateMembershipRequest(request);
-    const limits = toWaitLimits(options, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
+    const limits = this.#toWaitLimits({ ...options, timeoutMs: options.timeoutMs ?? MEMBERSHIP_CHANGE_WAIT_MS_MAX });
     return await this.#runOrForward(
       options,
       limits,
@@ -236,7 +236,7 @@ export class ClientRequests {
 
   async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
     const { pending, driver, connection } = this.#deps;
-    const limits = toWaitLimits(options);
+    const limits = this.#toWaitLimits(options);
     return await this.#runOrForward(
       options,
       limits,
@@ -253,14 +253,18 @@ export class ClientRequests {
     for (const wakeUp of [...this.#leaderChangeListeners]) wakeUp();
   }
 
-  /** Transfers leadership to another node if this one is the leader. Gives up after an election timeout. */
+  /** Transfers leadership to another node if this one is the leader. Gives up if the transfer times out. */
   async transferLeadershipIfLeader(): Promise<void> {
     const { core } = this.#deps;
     const voters = getVoterIds(core.configuration);
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
     // Let a transfer that a client requested finish first.
-    if (core.transfer !== null) await this.#waitForLeaderChange(core.options.electionTimeoutMsMax);
+    if (core.transfer !== null) await this.#waitForLeaderChange(core.transfer.deadlineMs - core.nowMs);
     if (core.role === 'leader') await this.transferLeadership(null, {});
+  }
+
+  #toWaitLimits(options: RequestOptions): WaitLimits {
+    return toWaitLimits(options, this.#deps.core.options);
   }
 
   /** Returns the commit index, after a majority has confirmed that this node is still the leader. */
@@ -399,7 +403,7 @@ export class ClientRequests {
     retryState: RetryState = {},
   ): Promise<T> {
     const { clock, core } = this.#deps;
-    const { timeoutMs, signal } = toWaitLimits(options);
+    const { timeoutMs, signal } = this.#toWaitLimits(options);
     const startedAtMs = clock.nowMs();
     const retryWindowMs = LEADER_WAIT_ELECTION_TIMEOUTS * core.options.electionTimeoutMsMax;
     let retryWindowStartMs = retryState.expectsLeaderChange === true ? startedAtMs : undefined;
@@ -411,11 +415,10 @@ export class ClientRequests {
         const failure = toRaftError(error);
         const { code, cause } = failure;
         if (cause instanceof RaftError && cause.code === 'outcome-unknown') retryState.outcomeUnknownError = cause;
-        if (code === 'not-leader') retryWindowStartMs ??= clock.nowMs();
-        // Retry only for a limited time after the first sign of a leader change.
-        const isOutsideRetryWindow =
-          retryWindowStartMs === undefined ||
-          clock.nowMs() - retryWindowStartMs >= Math.min(retryWindowMs, remainingMs);
+        if (code === 'not-leader' || core.transfer !== null) retryWindowStartMs ??= clock.nowMs();
+        // Retry only for a limited time after the first sign of a leader change. A transfer has its own deadline.
+        const windowMs = core.transfer === null ? Math.min(retryWindowMs, remainingMs) : remainingMs;
+        const isOutsideRetryWindow = retryWindowStartMs === undefined || clock.nowMs() - retryWindowStartMs >= windowMs;
         if (isOutsideRetryWindow || !isLeaderChangeError(failure) || options.forwarded === true)
           throw retryState.outcomeUnknownError ?? error;
       }

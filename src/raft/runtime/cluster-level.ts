@@ -10,6 +10,7 @@ import { listAllMembers } from '../model/configuration.ts';
 import { encodePayload, type WritablePayload } from '../model/entry.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { RequestOptions, UpgradeResult } from '../service.ts';
+import { deriveTimeouts } from '../timing.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
@@ -79,7 +80,7 @@ export class ClusterLevel {
 
   /** The limits for a proposal that no client waits for. */
   get #backgroundLimits(): WaitLimits {
-    return { timeoutMs: this.#deps.core.options.electionTimeoutMsMax, signal: undefined };
+    return { timeoutMs: deriveTimeouts(this.#deps.core.options).diskMs, signal: undefined };
   }
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
@@ -100,14 +101,13 @@ export class ClusterLevel {
 
   /** Waits briefly for `supportsCommand` to become true. Throws `unsupported`, with upgrade advice, if it does not. */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
-    const { applier, machine, readIndex, clock } = this.#deps;
+    const { core, applier, machine, readIndex } = this.#deps;
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised the level.
-    await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options));
+    await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options, core.options));
     if (machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet.getName(command));
     // In a new cluster, the leader is about to raise the level.
-    await pollUntil(
-      clock,
+    await this.#pollUntilApplied(
       () => this.current >= level || this.#findUpgradeBlocker(level) !== undefined,
       NEW_CLUSTER_WAIT_MS,
     );
@@ -197,16 +197,24 @@ export class ClusterLevel {
   }
 
   async #requireEnabled(name: string): Promise<void> {
-    const { machine, clock } = this.#deps;
+    const { machine } = this.#deps;
     const isEnabled = () => machine.commandSet?.enabled.has(name) === true;
     const findLagging = () => this.#findLaggingMembers(({ commands }) => commands?.includes(name));
     this.enableCommands();
     // If this node was just upgraded, it needs time to exchange hellos with its peers, including the leader.
-    await pollUntil(clock, () => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
+    await this.#pollUntilApplied(() => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
     if (isEnabled()) return;
     const { lacking, unresponsive } = findLagging();
     const reason = describeLaggingNodes(lacking, unresponsive) || 'the leader must hear from every member';
     throw new RaftError('unsupported', `The command "${name}" is not enabled yet: ${reason}. Nothing was done.`);
+  }
+
+  /** Polls for `timeoutMs`, and then until the entries appended by then are applied: on a slow disk, that takes longer. */
+  async #pollUntilApplied(isDone: () => boolean, timeoutMs: number): Promise<void> {
+    const { core, applier, clock } = this.#deps;
+    await pollUntil(clock, isDone, timeoutMs);
+    const { lastIndex } = core.log;
+    await pollUntil(clock, () => isDone() || applier.lastApplied >= lastIndex, deriveTimeouts(core.options).diskMs);
   }
 
   /** Proposes an entry. Resolves when this node has applied it. */

@@ -164,7 +164,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#applier.stop();
     this.watches.stop();
     this.machineService.stop();
-    const writeOutcome = await this.#driver.stop(STOP_WRITE_TIMEOUT_MS);
+    const writeOutcome = await this.#driver.stop(Math.max(STOP_WRITE_TIMEOUT_MS, options.timing.electionTimeoutMsMax));
     await connection.transport.stop();
     // If a disk write is still hanging after the timeout, keep the files and the lock until the process exits.
     if (writeOutcome === 'ended') await this.#closeStore(reason);
@@ -316,7 +316,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       core,
       clock: options.clock,
       getLastApplied: () => applier.lastApplied,
-      waitUntilApplied: (index, requestOptions) => applier.waitUntilApplied(index, toWaitLimits(requestOptions)),
+      waitUntilApplied: (index, requestOptions) =>
+        applier.waitUntilApplied(index, toWaitLimits(requestOptions, core.options)),
       readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
       read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
       propose: (command) => this.requests.submitInternalCommand(command),

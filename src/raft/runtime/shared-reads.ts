@@ -54,7 +54,7 @@ export class SharedReads {
 
   #startGroup(): ReadGroup {
     const { driver, pending, applier, machine } = this.#deps;
-    const limits = toWaitLimits({});
+    const limits = toWaitLimits({}, this.#deps.core.options);
     let readId = 0;
     const readIndex = pending.trackRead(limits, (id) => {
       readId = id;

@@ -1,11 +1,11 @@
 // Helpers for requests that wait: deadlines, polling, and a table of promises that time out.
 
 import { RaftError } from '../../lib/errors.ts';
-import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import type { Clock } from '../ports.ts';
 import type { RequestOptions } from '../service.ts';
+import { deriveTimeouts, type Timing } from '../timing.ts';
 
 export interface WaitLimits {
   readonly timeoutMs: number;
@@ -35,8 +35,8 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
   while (!isDone() && clock.nowMs() < deadlineMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
 }
 
-export function toWaitLimits(options: RequestOptions, defaultTimeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
-  return { timeoutMs: readTimeoutMs('timeoutMs', options.timeoutMs) ?? defaultTimeoutMs, signal: options.signal };
+export function toWaitLimits({ timeoutMs, signal }: RequestOptions, timing: Timing): WaitLimits {
+  return { timeoutMs: readTimeoutMs('timeoutMs', timeoutMs) ?? deriveTimeouts(timing).requestMs, signal };
 }
 
 /** How often to check for requests that have timed out. A timer for each request would cost more. */

@@ -5,7 +5,6 @@ import {
   PEER_BODY_BYTES_MAX,
   PEER_REQUESTS_MAX,
   PEER_RESPONSE_BYTES_MAX,
-  PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
 } from '../../lib/limits.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
@@ -34,7 +33,14 @@ import {
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import { LOST_REPLY, type Wire, type WireMessage, type WireMessageHandler, type WireReply } from './wire.ts';
+import {
+  LOST_REPLY,
+  type Wire,
+  type WireMessage,
+  type WireMessageHandler,
+  type WireReply,
+  type WireTimeouts,
+} from './wire.ts';
 
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
@@ -52,8 +58,13 @@ interface PeerPool {
  * does not support TLS: it would not check the responder's id against its certificate.
  */
 export class HttpWire implements Wire {
+  readonly #timeouts: WireTimeouts;
   readonly #pools = new Map<string, PeerPool>();
   #cachedHello: { readonly hello: Hello; readonly text: string } | undefined;
+
+  constructor(timeouts: WireTimeouts) {
+    this.#timeouts = timeouts;
+  }
 
   send({ url }: PeerAddress, { hello, message }: WireMessage, onReply: (reply: WireReply) => void): void {
     const peerPool = url === undefined ? undefined : this.#getPool(url);
@@ -67,7 +78,7 @@ export class HttpWire implements Wire {
         ? { method: 'POST', path: PATHS.greeting }
         : { method: 'POST', path: PATHS[message.type], body: encodeRequest(message) }),
       headers: { 'content-type': 'application/json', [HEADERS.hello]: this.#encodeHelloCached(hello) },
-      timeoutMs: PEER_TIMEOUT_MS,
+      timeoutMs: message === null ? this.#timeouts.peerSilenceMs : this.#timeouts.peerResponseMs,
       responseBytesMax: PEER_RESPONSE_BYTES_MAX,
     }).then((outcome) => {
       peerPool.inFlightCount--;
@@ -95,7 +106,9 @@ export class HttpWire implements Wire {
     if (existing !== undefined) return existing;
     // Retaining no addresses closes all pools.
     if (this.#pools.size >= POOLS_MAX) this.retain([]);
-    const pool = openPool(url, PEER_REQUESTS_MAX, /* credentials */ undefined);
+    const pool = openPool(url, PEER_REQUESTS_MAX, /* credentials */ undefined, {
+      connectMs: this.#timeouts.peerSilenceMs,
+    });
     const peerPool = { pool, inFlightCount: 0 };
     this.#pools.set(url, peerPool);
     return peerPool;
@@ -128,6 +141,7 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
 export function createPeerRoutes(
   id: NodeId,
   receive: WireMessageHandler,
+  timeoutMs: number,
   rejectFormat1Peer: Format1PeerGuard = () => undefined,
 ): readonly Route[] {
   const createRpcRoute = (type: RequestType, bodyBytesMax: number): Route => ({
@@ -136,7 +150,7 @@ export function createPeerRoutes(
     role: 'peer',
     isForPeers: true,
     bodyBytesMax,
-    handle: (request) => rejectFormat1Peer(request) ?? handleRpc(type, request, receive),
+    handle: (request) => rejectFormat1Peer(request) ?? handleRpc(type, request, receive, timeoutMs),
   });
   return [
     createIdRoute(id),
@@ -146,7 +160,7 @@ export function createPeerRoutes(
       role: 'peer',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: (request) =>
-        deliverAndRespond({ ...parseSender(request), message: null }, receive, () => buildIdResponse(id)),
+        deliverAndRespond({ ...parseSender(request), message: null }, receive, timeoutMs, () => buildIdResponse(id)),
     },
     createRpcRoute('requestVote', SMALL_BODY_BYTES_MAX),
     createRpcRoute('preVote', SMALL_BODY_BYTES_MAX),
@@ -176,11 +190,12 @@ function handleRpc(
   type: RequestType,
   request: RouteRequest,
   receive: WireMessageHandler,
+  timeoutMs: number,
 ): RouteResponse | Promise<RouteResponse> {
   const sender = parseSender(request);
   const message = decodeRequest(type, request.body);
   if (message === undefined) return buildMalformedResponse(type);
-  return deliverAndRespond({ ...sender, message }, receive, (reply) => {
+  return deliverAndRespond({ ...sender, message }, receive, timeoutMs, (reply) => {
     const body = reply.response === null ? '' : encodeResponse(reply.response);
     return { status: 200, contentType: TEXT_CONTENT_TYPE, body };
   });
@@ -197,23 +212,24 @@ function parseSender({ headers, caller }: RouteRequest): Pick<WireMessage, 'hell
 
 /**
  * Passes a message to the node and converts its reply to an HTTP response. It responds with an error after
- * `PEER_TIMEOUT_MS`, because the node may drop the request or stop; the sender then treats the request as lost.
+ * `timeoutMs`, because the node may drop the request or stop; the sender then treats the request as lost.
  */
 function deliverAndRespond(
   wireMessage: WireMessage,
   receive: WireMessageHandler,
+  timeoutMs: number,
   toResponse: (reply: Extract<WireReply, { type: 'answered' }>) => RouteResponse,
 ): Promise<RouteResponse> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(buildErrorResponse(REPLY_TIMEOUT_ERROR)), PEER_TIMEOUT_MS);
+    const timer = setTimeout(() => {
+      resolve(buildErrorResponse(new RaftError('too-many', `This node did not answer within ${timeoutMs} ms.`)));
+    }, timeoutMs).unref();
     receive(wireMessage, (reply) => {
       clearTimeout(timer);
       resolve(addHelloHeader(reply.hello, reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply)));
     });
   });
 }
-
-const REPLY_TIMEOUT_ERROR = new RaftError('too-many', `This node did not answer within ${PEER_TIMEOUT_MS} ms.`);
 
 function buildFailureResponse(reply: Exclude<WireReply, { type: 'answered' }>): RouteResponse {
   if (reply.type === 'lost')

@@ -1,4 +1,3 @@
-import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
 import { LOST_REPLY, type Wire, type WireMessage, type WireMessageHandler, type WireReply } from './wire.ts';
@@ -30,16 +29,22 @@ export class LocalNetwork {
   }
 
   /** Creates the `Wire` (message sender) of the node at address `from`. */
-  createWire(from: string): Wire {
+  createWire(from: string, timeoutMs: number): Wire {
     return {
-      send: (to, wireMessage, onReply) => this.#send(from, getLocalAddress(to), wireMessage, onReply),
+      send: (to, wireMessage, onReply) => this.#send(from, getLocalAddress(to), wireMessage, timeoutMs, onReply),
       // There are no connections to keep or close.
       retain: () => {},
       stop: async () => {},
     };
   }
 
-  #send(from: string, to: string, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
+  #send(
+    from: string,
+    to: string,
+    wireMessage: WireMessage,
+    timeoutMs: number,
+    onReply: (reply: WireReply) => void,
+  ): void {
     let isSettled = false;
     const settle = (reply: WireReply): void => {
       if (isSettled) return;
@@ -47,7 +52,7 @@ export class LocalNetwork {
       stopTimer();
       onReply(reply);
     };
-    const stopTimer = this.#clock.after(PEER_TIMEOUT_MS, () => settle(LOST_REPLY));
+    const stopTimer = this.#clock.after(timeoutMs, () => settle(LOST_REPLY));
     this.#deliver(from, to, () => {
       const receive = this.#receivers.get(to);
       if (receive === undefined) settle(LOST_REPLY);

@@ -52,7 +52,7 @@ const STARTUP_PERIOD_MS = 5_000;
 /** Unconfirmed moves are not logged this soon after startup, because a leader may still send the new addresses. */
 const NEW_ADDRESSES_GRACE_MS = 10_000;
 
-export interface PeerTransportOptions extends NetworkNode {
+export interface PeerTransportOptions extends Omit<NetworkNode, 'timeouts'> {
   /** The version of this node's data format, which peers must share. */
   readonly format: number;
   /** The name of the state machine; null if it has none. */

@@ -1,7 +1,6 @@
 import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-acceptor.ts';
@@ -21,6 +20,7 @@ const KEEP_ALIVE_MS = 10_000;
  */
 export function createSocketDialer(
   tls: TlsOptions | undefined,
+  connectTimeoutMs: number,
   onTlsFailure: (url: string, problem: string, cause?: TlsFailureCause) => void = () => {},
 ): Dial {
   const agents = new HttpAgents({}, tls?.credentials);
@@ -38,7 +38,7 @@ export function createSocketDialer(
       return CLOSED_STREAM;
     }
     const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
-    connectRequest.setTimeout(PEER_TIMEOUT_MS, () => connectRequest.destroy());
+    connectRequest.setTimeout(connectTimeoutMs, () => connectRequest.destroy());
     connectRequest.once('error', (error: NodeJS.ErrnoException) => {
       const problem = describeTlsError(error);
       if (problem !== undefined) onTlsFailure(url, problem, classifyTlsError(error.code));

@@ -32,6 +32,7 @@ import {
   type WireMessage,
   type WireMessageHandler,
   type WireReply,
+  type WireTimeouts,
 } from './wire.ts';
 
 /**
@@ -56,6 +57,12 @@ const WAITING_BYTES_MAX = 2 * STREAM_FRAME_BYTES_MAX;
 /** Two streams for each member, and as many again for nodes that are not members yet. */
 const STREAMS_MAX = 4 * MEMBERS_MAX;
 
+interface StreamWireOptions {
+  readonly dial: Dial;
+  readonly clock: Clock;
+  readonly timeouts: WireTimeouts;
+}
+
 /**
  * Sends pipelined messages over persistent connections. Each peer has two: `bulk` for entries and snapshots, and
  * `prompt` for small, urgent messages, so that heartbeats do not wait behind bulk data.
@@ -63,13 +70,15 @@ const STREAMS_MAX = 4 * MEMBERS_MAX;
 export class StreamWire implements Wire {
   readonly #dial: Dial;
   readonly #clock: Clock;
+  readonly #timeouts: WireTimeouts;
   readonly #streams = new Map<string, PeerStream>();
   #cancelSweepTimer: (() => void) | undefined;
   #isStopped = false;
 
-  constructor({ dial, clock }: { readonly dial: Dial; readonly clock: Clock }) {
+  constructor({ dial, clock, timeouts }: StreamWireOptions) {
     this.#dial = dial;
     this.#clock = clock;
+    this.#timeouts = timeouts;
   }
 
   send({ url }: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
@@ -106,7 +115,7 @@ export class StreamWire implements Wire {
     if (existing !== undefined && !existing.isClosed) return existing;
     // At the limit, close all streams. Those that are still needed reopen with their next message.
     if (this.#streams.size >= STREAMS_MAX) this.retain([]);
-    const stream = new PeerStream(url, this.#dial);
+    const stream = new PeerStream(url, this.#dial, this.#timeouts);
     this.#streams.set(key, stream);
     return stream;
   }
@@ -139,9 +148,13 @@ class PeerStream {
   readonly #writer: FrameWriter;
   #peerHello: Hello | undefined;
   #nextRequestId = 1;
+  readonly #timeouts: WireTimeouts;
+  /** The sweeps that found requests pending since data last arrived. Unlike a clock, it ignores this process's pauses. */
+  #silentSweeps = 0;
 
-  constructor(url: string, dial: Dial) {
+  constructor(url: string, dial: Dial, timeouts: WireTimeouts) {
     this.url = url;
+    this.#timeouts = timeouts;
     this.#stream = dial(url, { onData: (bytes) => this.#receive(bytes), onClose: () => this.#handleClose() });
     this.#writer = new FrameWriter(this.#stream);
   }
@@ -161,21 +174,24 @@ class PeerStream {
     const dataBytes = frame.data.length;
     // The request queues behind earlier ones, so its timeout grows with all pending bytes.
     this.#pendingBytes += dataBytes;
-    const deadlineMs = sentMs + computeTransferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
+    const deadlineMs = sentMs + computeTransferTimeoutMs(this.#timeouts.peerResponseMs, this.#pendingBytes);
     this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, dataBytes });
     this.#writer.write(hello, frame);
   }
 
   /**
-   * Closes the connection if its oldest request has timed out: after a long partition, TCP could take minutes to
-   * resume on the old connection. Returns whether any requests are pending.
+   * Closes the connection if it is silent or its oldest request has timed out: after a long partition, TCP could take
+   * minutes to resume on the old connection. Returns whether any requests are pending.
    */
   sweepPending(nowMs: number): boolean {
-    for (const { deadlineMs } of this.#pending.values()) {
-      if (deadlineMs <= nowMs) this.close();
-      return true;
-    }
-    return false;
+    const [oldest] = this.#pending.values();
+    if (oldest === undefined) return false;
+    const silentMs = this.#silentSweeps++ * SWEEP_INTERVAL_MS;
+    const silentMsMax = computeTransferTimeoutMs(this.#timeouts.peerSilenceMs, this.#pendingBytes);
+    if (silentMs >= silentMsMax || oldest.deadlineMs <= nowMs) this.close();
+    // A peer that is only waiting for its disk answers a greeting at once.
+    else if (silentMs > 0) this.#stream.write(encodeStreamFrame(createFrame('greeting', 0)));
+    return true;
   }
 
   close(): void {
@@ -183,6 +199,7 @@ class PeerStream {
   }
 
   #receive(bytes: Uint8Array): void {
+    this.#silentSweeps = 0;
     if (!this.#reader.push(bytes, (frame) => this.#handleFrame(frame))) this.close();
   }
 

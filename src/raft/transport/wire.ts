@@ -3,6 +3,7 @@
 import type { Request, Response } from '../core/messages.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
+import type { Timeouts } from '../timing.ts';
 import type { AdmissionProblem } from './admission.ts';
 
 /** A hello (the sender's identity) with a Raft request. If `message` is null, the `WireMessage` is a greeting. */
@@ -29,9 +30,11 @@ export const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
+export type WireTimeouts = Pick<Timeouts, 'peerSilenceMs' | 'peerResponseMs'>;
+
 /** Delivers messages to peers: over HTTP, over streams or within a process. */
 export interface Wire {
-  /** Calls `onReply` exactly once, asynchronously. Times out after `PEER_TIMEOUT_MS`, or later for large data. */
+  /** Calls `onReply` exactly once, asynchronously. Times out as `WireTimeouts` says, or later for large data. */
   send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void;
   /** Closes the connections to all addresses except these. */
   retain(addresses: readonly PeerAddress[]): void;

@@ -22,6 +22,7 @@ import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
 import type { DiskFiles } from './world/data-directories.ts';
 import { FakeDisk } from './world/disk.ts';
+import type { DiskOperationKind } from './world/disk-operation.ts';
 import { SimStreams } from './world/streams.ts';
 
 /** `generation` numbers a node's processes. A copy of a node starts this high, to differ from the original's. */
@@ -240,7 +241,8 @@ export class SimCluster {
     const filter = new HelloFilter(runId, node.hasOldDataLossRules, getTaps);
     server.connect({
       open: async (networkNode) => {
-        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.createDialer(address), clock }));
+        const { timeouts } = networkNode;
+        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.createDialer(address), clock, timeouts }));
         const transport = new PeerTransport({
           ...networkNode,
           clock,
@@ -259,6 +261,7 @@ export class SimCluster {
           forward: createSimForwarder({
             clusterId: this.id,
             from: address,
+            timeouts,
             clock,
             sendPacket: (...packet) => this.#sendPacket(...packet),
             findMemberUrl: (id) => transport.findMemberUrl(id) ?? undefined,
@@ -333,15 +336,15 @@ export class SimCluster {
   }
 
   #createDisk(node: SimNode, files: DiskFiles = new Map()): FakeDisk {
-    return new FakeDisk({ seed: nextUint32(this.#prng), complete: () => this.#waitForDisk(node), files });
+    return new FakeDisk({ seed: nextUint32(this.#prng), complete: ({ kind }) => this.#waitForDisk(node, kind), files });
   }
 
-  #waitForDisk(node: SimNode): Promise<void> | undefined {
+  #waitForDisk(node: SimNode, kind: DiskOperationKind): Promise<void> | undefined {
     if (node.isDiskHung) return new Promise(() => {});
     const diskMsMax = node.diskMsMax ?? this.#options.diskMsMax;
-    if (diskMsMax === 0) return undefined;
-    const delayMs = nextInteger(this.#prng, 0, diskMsMax);
-    return this.clock.sleep(delayMs);
+    const syncMs = kind === 'fdatasync' || kind === 'fsyncDir' ? node.syncMs : 0;
+    if (diskMsMax + syncMs === 0) return undefined;
+    return this.clock.sleep(syncMs + nextInteger(this.#prng, 0, diskMsMax));
   }
 
   /** Creates the node's state machine, wrapped so that it reports every applied command. */

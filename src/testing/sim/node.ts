@@ -55,6 +55,8 @@ export class SimNode {
   isDiskHung = false;
   /** Overrides `SimClusterOptions.diskMsMax` for this node. */
   diskMsMax: number | undefined;
+  /** How much longer than other disk operations each sync takes. */
+  syncMs = 0;
   /** The callbacks queued while the process is paused; undefined if it is not paused. */
   pausedWork: (() => void)[] | undefined;
   /** The offset of the node's wall clock from simulated time. */

@@ -20,7 +20,7 @@ import { DescribedAnswers, type Description, requestsIn } from './described-answ
 function routesOf(machine: string) {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine };
   const users = createClientRoutes({ service: fakeService({}), node });
-  return addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
+  return addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}, 1_000), ...users], '0.2.7');
 }
 
 function descriptionOf(machine: string): Description {

@@ -59,7 +59,7 @@ export async function startNode({
     pid: 1,
     machine: 'kv',
   };
-  const routes = [...createPeerRoutes(hello.id, receive), ...createClientRoutes({ service, node })];
+  const routes = [...createPeerRoutes(hello.id, receive, 1_000), ...createClientRoutes({ service, node })];
   server.serve(routes, { 'raft-cluster-id': hello.clusterId }, ({ socket, initialBytes }) =>
     serveStream(wrapSocket(socket, initialBytes, undefined), receive),
   );

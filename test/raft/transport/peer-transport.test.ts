@@ -50,7 +50,7 @@ class World {
       isQuorum: (includes) => members.filter(({ id }) => includes(id)).length > 1,
       voters: () => [members.map(({ id }) => id)],
       clock: this.clock,
-      wire: this.#network.createWire(address),
+      wire: this.#network.createWire(address, 1_000),
       listensAt: () => address,
       logger: { info: () => {}, warn: (text) => void heard.push(text) },
       progress: () => hello,

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../../src/raft/model/brands.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/timing.ts';
 import { StreamWire } from '../../../src/raft/transport/stream-wire.ts';
 import type { Dial } from '../../../src/raft/transport/wire.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
@@ -25,7 +26,7 @@ async function secondsUntilLost(bytes: number): Promise<number> {
     leaderCommit: INDEX_ZERO,
   } as const;
   let isLost = false;
-  new StreamWire({ dial, clock }).send(
+  new StreamWire({ dial, clock, timeouts: deriveTimeouts(DEFAULT_TIMING) }).send(
     { id: nodeId('2'), url: 'http://node-2' },
     { hello: helloOf('1'), message },
     () => {

@@ -42,11 +42,14 @@ async function start(options: Partial<TestNodeOptions> = {}): Promise<TestNode> 
   return node;
 }
 
+const timeouts = { peerSilenceMs: 1_000, peerResponseMs: 2_000 };
+
 const WIRES: readonly { readonly name: string; readonly createWire: () => Wire }[] = [
-  { name: 'over HTTP', createWire: () => new HttpWire() },
+  { name: 'over HTTP', createWire: () => new HttpWire(timeouts) },
   {
     name: 'over streams',
-    createWire: () => new StreamWire({ dial: createSocketDialer(undefined), clock: systemClock }),
+    createWire: () =>
+      new StreamWire({ dial: createSocketDialer(undefined, timeouts.peerSilenceMs), clock: systemClock, timeouts }),
   },
 ];
 

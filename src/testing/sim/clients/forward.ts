@@ -13,6 +13,7 @@ import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
+import type { Timeouts } from '../../../raft/timing.ts';
 import type { SendPacket } from '../world/streams.ts';
 
 export interface SimForwardOptions {
@@ -21,6 +22,7 @@ export interface SimForwardOptions {
   readonly from: string;
   /** The clock of the forwarding node. */
   readonly clock: Clock;
+  readonly timeouts: Timeouts;
   readonly sendPacket: SendPacket;
   findMemberUrl(id: NodeId): string | undefined;
   findServer(url: string): Server | undefined;
