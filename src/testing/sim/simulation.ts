@@ -1,5 +1,6 @@
 // The deterministic simulator behind `raft simulate`. A run has three phases: inject the seed's faults, heal only a
 // minimal majority, then heal everything. Safety is checked throughout, and progress in the last two phases.
+// Some runs then make all hosts slow, and require progress once more.
 
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
@@ -99,6 +100,9 @@ const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 
 /** The probabilities that a seed tests a disaster (see `hasDisaster`), and that a disk survives it. */
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
+
+/** The probability that a seed ends with an election on hosts that stay slow. */
+const SLOW_HOSTS_PROBABILITY = 0.25;
 
 /** 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
@@ -228,6 +232,7 @@ class Simulation implements LivenessContext {
     this.#maybeCaptureDisaster();
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
+    await this.#checkSlowHosts();
     stopClients.abort();
     if (this.#phase === 'stuck')
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
@@ -392,6 +397,21 @@ class Simulation implements LivenessContext {
     this.cluster.avoidedNodes = [];
     if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
       await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.advanceUpgrade());
+  }
+
+  /** Restarts the leader while all disks or all processes stay slow, and checks that a new command is applied. */
+  async #checkSlowHosts(): Promise<void> {
+    const prng = this.#derivePrng('slow hosts');
+    const leader = this.cluster.findLeader();
+    const isHealthy = this.#violation === undefined && this.#phase !== 'stuck' && leader !== undefined;
+    if (!isHealthy || !nextChance(prng, SLOW_HOSTS_PROBABILITY)) return;
+    const kind = pickRandom(prng, ['slow-syncs', 'stalls'] as const);
+    const lastIndex = leader.server?.lastLogPosition().index ?? 0;
+    for (const node of this.operator.activeNodes)
+      this.#injectFault('slow hosts', node, { kind, durationMs: 2 * RECOVERY_MS_MAX, random: nextUint32(prng) });
+    this.#injectFault('slow hosts', leader, { kind: 'kill', durationMs: nextInteger(prng, 0, 5_000), random: 0 });
+    await this.#requireProgress('progress', 'slow hosts apply a write', () => this.#checks.lastApplied > lastIndex);
+    this.#injector.heal();
   }
 
   /**

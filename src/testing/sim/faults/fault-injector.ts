@@ -69,6 +69,7 @@ export class FaultInjector {
     cluster.network = this.healthyNetwork;
     for (const node of cluster.nodes) {
       node.diskMsMax = undefined;
+      node.syncMs = 0;
       node.refusesConnections = false;
       node.disk.limitSpace(Number.POSITIVE_INFINITY);
       cluster.resume(node);

@@ -6,6 +6,7 @@ import { getNodeStatus, type SimNode } from '../node.ts';
 import { DATA_FAULTS, DATA_SCENARIO_FAULTS, mayLoseData } from './data-faults.ts';
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
+import { SLOW_FAULTS } from './slow-faults.ts';
 
 /** How long the `successor` fault blocks links: enough for the membership change and for the leader to step down. */
 const SUCCESSION_MS = 4_000;
@@ -263,6 +264,7 @@ export const SCENARIO_FAULTS = {
  * include that kind.
  */
 export const INDEPENDENT_FAULTS = {
+  ...SLOW_FAULTS,
   // The old voters get the configuration that removes them, but cannot commit it without the sole remaining member.
   // That member needs their votes but has a shorter log, so only a removed node can lead (dissertation 4.2.2).
   successor: {
