@@ -87,7 +87,7 @@ const DEFAULT_STATUS_TIMEOUT_MS = 500;
 /** Concurrent calls share a survey if their timeouts round to the same multiple of this step. */
 const SURVEY_TIMEOUT_STEP_MS = 20;
 
-/** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
+/** Timeout of the first read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 
 /** A leader that does not return its status within this time may have been replaced. */
@@ -230,7 +230,7 @@ class HttpClient extends Coordinator implements RaftClient {
           : await this.#findWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
       requireMachine(options.machine, this.#machineName);
-      const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.getRemainingMs());
+      const timeoutMs = deadline.computeAttemptTimeoutMs(READ_ATTEMPT_TIMEOUT_MS + delayMs);
       const { signal } = deadline;
       const post = () => {
         const request = { path: `${PATHS.query}?consistency=${consistency}`, body: query, timeoutMs };
@@ -452,7 +452,11 @@ class HttpClient extends Coordinator implements RaftClient {
    * With `mayJoin`, the call shares a survey in progress that has a similar timeout.
    */
   async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
-    const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
+    // Wait longer only if all nodes are slow: one hung node must not delay the search for the next leader.
+    const timeoutMs =
+      deadline.responseCounts?.answered === 0
+        ? deadline.computeAttemptTimeoutMs(this.#statusTimeoutMs)
+        : Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
     const roundedTimeout = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
     let result = mayJoin ? this.#runningSurveys.get(roundedTimeout) : undefined;
     if (result === undefined) {

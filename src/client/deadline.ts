@@ -24,6 +24,16 @@ export class Deadline {
     return Math.max(1, this.#expiresAtMs - performance.now());
   }
 
+  /**
+   * Returns the timeout for one attempt: `firstMs`, doubled as the call goes on, so that a cluster that is slower than
+   * that can still answer a patient caller.
+   */
+  computeAttemptTimeoutMs(firstMs: number): number {
+    const remainingMs = this.getRemainingMs();
+    const doublings = Math.floor(Math.log2(Math.max(1, (this.timeoutMs - remainingMs) / firstMs)));
+    return Math.min(remainingMs, firstMs * 2 ** doublings);
+  }
+
   recordResponseCounts(counts: ResponseCounts): void {
     const previous = this.#bestResponseCounts ?? counts;
     const best = counts.answered >= previous.answered ? counts : previous;
