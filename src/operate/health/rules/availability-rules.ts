@@ -6,6 +6,7 @@
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
+import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
 import {
   describeMissingNodes,
   describeProbeFailure,
@@ -242,9 +243,8 @@ export function findBlockedElection(observation: Observation): readonly Finding[
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
 export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   if (hasKnownLeader(observation) || observation.membershipSource === null || diagnosed.size > 0) return [];
-  return [
-    { code: 'no-leader', nodes: [], message: 'No leader: an election is in progress.', suggestions: ['raft top'] },
-  ];
+  const suggestions = [...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)), 'raft top'];
+  return [{ code: 'no-leader', nodes: [], message: 'No leader: an election is in progress.', suggestions }];
 }
 
 /** Returns the number of unplanned leader changes in the last minute, or 0 if that is too few to be a problem. */
@@ -262,8 +262,10 @@ export function findFrequentElections(observation: Observation): readonly Findin
   const leaderChanges = countFrequentElections(observation);
   if (leaderChanges === 0) return [];
   const message = `The leader changed ${leaderChanges} times in the last minute.`;
-  const suggestion = 'Start the nodes with a longer --election-timeout-ms if their network or hosts are slow.';
-  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
+  const currentMs = Math.max(...observation.nodes.filter(isRunning).map(getElectionTimeoutMs));
+  // Without a measured delay, all that is known is that one exceeded the maximum timeout.
+  const timeoutMs = findBetterElectionTimeoutMs(observation) ?? proposeElectionTimeoutMs(2 * currentMs);
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions: suggestElectionTimeout(timeoutMs) }];
 }
 
 /**

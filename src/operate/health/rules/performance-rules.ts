@@ -4,6 +4,7 @@ import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { findBetterElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
@@ -73,6 +74,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
+      ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       `iostat -x 1   # on ${node.name}`,
       ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same host`] : []),
     ];
@@ -93,10 +95,8 @@ export function findOverload({ leader, nodes }: Observation, diagnosed: Readonly
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
 
-export function findCpuStarvation(
-  { leader, nodes }: Observation,
-  diagnosed: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findCpuStarvation(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const { leader, nodes } = observation;
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
   if ([...diagnosed].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
   const isStarved = (report: NodeReport) =>
@@ -112,8 +112,11 @@ export function findCpuStarvation(
     const message = wasPaused
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
-    const suggestion = `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on ${node.name}`;
-    return { code: 'starved', nodes: [node], message, suggestions: [suggestion], delayMs: loopDelayMs };
+    const suggestions = [
+      `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on ${node.name}`,
+      ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
+    ];
+    return { code: 'starved', nodes: [node], message, suggestions, delayMs: loopDelayMs };
   });
 }
 
