@@ -134,7 +134,7 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
       const toStart = updatedCluster.nodes.filter(({ id }) => stopped.some((node) => node.id === id));
       const getProgram = ({ id }: ClusterNode) => programArgsById.get(id) ?? getCurrentProgramArgs(cluster);
       const children = await launchNodes(updatedCluster, toStart, 'detached', getProgram);
-      if (children.length > 0) await waitForResponses(children);
+      if (children.length > 0) await waitForResponses(cluster, children);
       for (const { id } of nodes) killedIds.delete(id);
     },
     setNetwork: (faults) => setLinkFaults(cluster, faults),

@@ -16,7 +16,7 @@ import { loadClusterMachine, requireLoadableMachine, requireRestorable } from '.
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
@@ -32,14 +32,15 @@ import {
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
-import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
-import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../operate/local/prepare.ts';
+import { computeStartTimeoutMs, type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { DEFAULT_TIMING } from '../../raft/timing.ts';
 
 export class ClusterUp extends BaseCommand {
   static override summary = 'Start a local cluster, with one process per node.';
@@ -79,6 +80,12 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     tls: Flags.boolean({
       description: 'Create the cluster with TLS: encrypt all connections, and authenticate clients.',
     }),
+    'election-timeout-ms': integerFlag({
+      ...ELECTION_TIMEOUT_RANGE_MS,
+      env: 'RAFT_NODE_ELECTION_TIMEOUT_MS',
+      description: `Minimum election timeout in milliseconds. Raise it on a slow host. Saved for future runs. Default: ${DEFAULT_TIMING.electionTimeoutMsMin}.`,
+      helpValue: 'MS',
+    }),
     detach: Flags.boolean({ char: 'd', description: 'Run the nodes in the background.' }),
     machine: createMachineFlag(
       `A built-in state machine, or your state machine file. Saved for future runs. Default: ${CLUSTER_DEFAULTS.machine}.`,
@@ -111,6 +118,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       mustBeNew: snapshot !== undefined,
     });
     await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
+    await saveElectionTimeout(preparedCluster, flags['election-timeout-ms']);
     this.note(describeIgnoredFlags(preparedCluster, layoutFlags));
     if (snapshot !== undefined) {
       await restoreAllNodes(preparedCluster, snapshot);
@@ -140,8 +148,11 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     });
     const children = await launchNodes(cluster, cluster.nodes, launchMode);
     try {
-      const ready = await waitForLeader(children, this.#stopController.signal, ({ message, suggestions }) => {
-        this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'));
+      const ready = await waitForLeader(cluster, children, {
+        signal: this.#stopController.signal,
+        onWait: this.note,
+        onFailure: ({ message, suggestions }) =>
+          this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n')),
       });
       await markEstablished(cluster);
       if (shouldRaiseLevel) await this.#raiseLevel(cluster, ready.leader);
@@ -168,7 +179,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const { createClient } = await import('../../client/client.ts');
     using client = createClient(toTargetCluster(cluster));
     try {
-      await client.finishUpgrade({ signal });
+      await client.finishUpgrade({ signal, timeoutMs: computeStartTimeoutMs(cluster) });
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof RaftError)) throw error;

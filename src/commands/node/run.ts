@@ -21,6 +21,7 @@ import {
   requireNodeId,
 } from '../../client/addresses.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { ELECTION_TIMEOUT_RANGE_MS } from '../../lib/limits.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -38,7 +39,6 @@ import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 
-const ELECTION_TIMEOUT_MS_MAX = 60_000;
 const STDOUT_FD = 1;
 
 const peersFlag = Flags.custom<readonly PeerAddress[]>({
@@ -150,14 +150,13 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       parse: async (text) => checkClusterId(text),
     })(),
     'election-timeout-ms': integerFlag({
-      min: 10,
-      max: ELECTION_TIMEOUT_MS_MAX,
+      ...ELECTION_TIMEOUT_RANGE_MS,
       description: `Minimum election timeout in milliseconds; the maximum is twice that. Default: ${DEFAULT_TIMING.electionTimeoutMsMin}.`,
       helpValue: 'MS',
     }),
     'heartbeat-ms': integerFlag({
       min: 1,
-      max: ELECTION_TIMEOUT_MS_MAX,
+      max: ELECTION_TIMEOUT_RANGE_MS.max,
       description: 'Milliseconds between heartbeats. Default: a tenth of the election timeout.',
       helpValue: 'MS',
     }),

@@ -23,6 +23,8 @@ export interface Cluster {
   readonly machine: string;
   /** The absolute path of the state machine's source file. Undefined for a built-in machine. */
   readonly machineFile?: string | undefined;
+  /** The minimum election timeout of all nodes. Undefined if the user has not chosen one. */
+  readonly electionTimeoutMs?: number | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as
    * `--peers`, because a node refuses to start if the list has changed since its data directory was created.
@@ -85,13 +87,13 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
       suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
     });
   }
-  const { clusterId, machine, machineFile, initialPeers, removed = [] } = stored;
+  const { clusterId, machine, machineFile, electionTimeoutMs, initialPeers, removed = [] } = stored;
   const nodes = stored.nodes.map(({ joins = null, ...node }) => ({
     ...node,
     joins,
     ...getNodePaths(dir, node.name, node.dataDir),
   }));
-  return { dir, clusterId, machine, machineFile, initialPeers, nodes, removed };
+  return { dir, clusterId, machine, machineFile, electionTimeoutMs, initialPeers, nodes, removed };
 }
 
 export function getNodePaths(
@@ -115,6 +117,7 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     typeof clusterId === 'string' &&
     typeof machine === 'string' &&
     typeof machineFile === 'string' &&
+    (value.electionTimeoutMs === undefined || Number.isInteger(value.electionTimeoutMs)) &&
     Array.isArray(initialPeers) &&
     initialPeers.every(isClusterPeer) &&
     Array.isArray(nodes) &&

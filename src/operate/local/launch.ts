@@ -157,6 +157,7 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
     ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),
     ...buildMembershipArgs(cluster, node),
+    ...(cluster.electionTimeoutMs === undefined ? [] : [`--election-timeout-ms=${cluster.electionTimeoutMs}`]),
     ...(node.established ? ['--established'] : []),
     ...(mode === 'supervised' ? ['--supervised'] : []),
   ];

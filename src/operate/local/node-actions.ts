@@ -48,7 +48,7 @@ export async function startStoppedNodes(
   const startable = toStart.filter((_, position) => isFree[position]);
   const children = await launchNodes(cluster, startable, 'detached');
   try {
-    if (children.length > 0) await waitForResponses(children);
+    if (children.length > 0) await waitForResponses(cluster, children);
   } finally {
     await markEstablished(cluster);
   }

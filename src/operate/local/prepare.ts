@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { createCluster, readCluster } from './cluster-file.ts';
+import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
@@ -48,6 +48,12 @@ export async function prepareCluster(
   await assertNoNodeRunning(existing, options, processLookup);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return { cluster: existing, isCreated: false };
+}
+
+/** Saves the election timeout that each node gets at its next start. Does nothing without a timeout. */
+export async function saveElectionTimeout(cluster: Cluster, electionTimeoutMs: number | undefined): Promise<void> {
+  if (electionTimeoutMs === undefined || electionTimeoutMs === cluster.electionTimeoutMs) return;
+  await editCluster(cluster, async (current) => ({ ...current, electionTimeoutMs }));
 }
 
 async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {

@@ -6,23 +6,34 @@ import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/lea
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { ClusterNode } from './cluster-format.ts';
+import { joinWithAnd } from '../health/finding.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNameResolver } from './node-names.ts';
 import { readLastLines } from './output.ts';
 import { pollUntil } from './poll-until.ts';
 
-interface WaitOptions<T> {
-  readonly timeoutMs?: number;
-  readonly timeoutCode?: RaftErrorCode;
+interface WaitOptions {
+  readonly timeoutMs: number;
   /** How many processes may exit early without failing the start. `onFailure` is called for each. Default: 0. */
   readonly failuresMax?: number;
   readonly onFailure?: (reason: RaftError) => void;
-  /** Called on timeout. Returns a partial result to accept instead of throwing, if there is one. */
-  readonly getFallback?: () => T | undefined;
 }
 
-const START_TIMEOUT_MS = 30_000;
+interface LeaderWaitOptions {
+  readonly signal: AbortSignal;
+  /** Receives a sentence about what the start is waiting for, if it takes long. */
+  readonly onWait: (sentence: string) => void;
+  readonly onFailure: (reason: RaftError) => void;
+}
+
+/** A start takes about 20 syncs in a row, and each may take more than two election timeouts. */
+const START_ELECTION_TIMEOUTS = 50;
+const START_TIMEOUT_MS_MIN = 30_000;
+
+/** The time before the first sentence about a wait, and at least between two. */
+const WAIT_NOTE_INTERVAL_MS = 3_000;
+
 const POLL_MS = 50;
 const OUTPUT_LINES_SHOWN = 5;
 
@@ -32,35 +43,73 @@ export interface ReadyCluster {
   readonly notFollowing: readonly ClusterNode[];
 }
 
+export function computeStartTimeoutMs({ electionTimeoutMs = 0 }: Cluster): number {
+  return Math.max(START_TIMEOUT_MS_MIN, START_ELECTION_TIMEOUTS * electionTimeoutMs);
+}
+
 /**
  * Waits until newly launched nodes agree on a leader. If all of them have run before (`established`), a minority may
  * fail to start or to follow the leader. `onFailure` is called for each such node.
  */
 export async function waitForLeader(
+  cluster: Cluster,
   children: readonly LaunchedNode[],
-  signal: AbortSignal,
-  onFailure: (reason: RaftError) => void,
+  { signal, onWait, onFailure }: LeaderWaitOptions,
 ): Promise<ReadyCluster> {
   const failuresMax = children.every(({ node }) => node.established) ? Math.floor((children.length - 1) / 2) : 0;
+  const noteWait = throttleNotes(onWait);
+  let statuses: readonly ChildStatus[] = [];
   let latestAgreement: LeaderAgreement | undefined;
   const getAcceptableAgreement = () =>
     latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax ? latestAgreement : undefined;
   const pollForAgreement = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
-    const statuses = await fetchChildStatuses(running);
+    statuses = await fetchChildStatuses(running);
     // Fail at once: waiting does not fix a rejected certificate.
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
     if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
     latestAgreement = findLeaderAgreement(statuses);
     // Keep waiting for a node that does not follow yet, unless it has a certificate error: it may just be slow.
-    return latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined)
-      ? getAcceptableAgreement()
-      : undefined;
+    if (latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined))
+      return getAcceptableAgreement();
+    noteWait(`Waiting for ${describeWait(statuses)}.`);
+    return undefined;
   };
-  const options = { failuresMax, onFailure, getFallback: getAcceptableAgreement };
-  const { leader, notFollowing } = await pollStartup(children, pollForAgreement, options);
+  const options = { timeoutMs: computeStartTimeoutMs(cluster), failuresMax, onFailure };
+  const agreement = (await pollStartup(children, pollForAgreement, options)) ?? getAcceptableAgreement();
+  if (agreement === undefined) throw await createStartTimeoutError(cluster, statuses);
+  const { leader, notFollowing } = agreement;
   for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));
   return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
+}
+
+/** Passes on a sentence if it is new and the last one is old enough, so that a quick start prints none. */
+function throttleNotes(note: (sentence: string) => void): (sentence: string) => void {
+  let last = { sentence: '', atMs: performance.now() };
+  return (sentence) => {
+    if (sentence === last.sentence || performance.now() - last.atMs < WAIT_NOTE_INTERVAL_MS) return;
+    last = { sentence, atMs: performance.now() };
+    note(sentence);
+  };
+}
+
+/** Returns what is missing, such as `node2 and node3 to start`. */
+function describeWait(statuses: readonly ChildStatus[]): string {
+  const formatNames = (nodes: readonly ChildStatus[]) => joinWithAnd(nodes.map(({ child }) => child.node.name));
+  const starting = statuses.filter(({ status }) => status === undefined);
+  if (starting.length > 0) return `${formatNames(starting)} to start`;
+  const agreement = findLeaderAgreement(statuses);
+  if (agreement !== undefined) return `${formatNames(agreement.notFollowing)} to follow the leader`;
+  return `the nodes to elect a leader (term ${Math.max(...statuses.map(({ status }) => status?.term ?? 0))})`;
+}
+
+/** Diagnoses the nodes while they still run. Once they are stopped, `raft status` could say only that they are down. */
+async function createStartTimeoutError(cluster: Cluster, statuses: readonly ChildStatus[]): Promise<RaftError> {
+  const { diagnoseStart } = await import('./diagnose-start.ts');
+  const timeoutMs = computeStartTimeoutMs(cluster);
+  const { causes, suggestions } = await diagnoseStart(cluster, timeoutMs / START_ELECTION_TIMEOUTS);
+  const summary = `Gave up after waiting ${timeoutMs / 1000} s for ${describeWait(statuses)}.`;
+  return new RaftError('unreachable', [summary, ...causes].join('\n'), { suggestions });
 }
 
 interface LeaderAgreement {
@@ -75,15 +124,18 @@ function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement 
 }
 
 /** Waits until every newly launched node responds, with or without a leader. */
-export async function waitForResponses(children: readonly LaunchedNode[]): Promise<void> {
-  await pollStartup(children, async (running) => {
+export async function waitForResponses(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
+  const check = async (running: readonly LaunchedNode[]) => {
     const statuses = await fetchChildStatuses(running);
     if (statuses.some(({ status, certificateError }) => status === undefined && certificateError === undefined))
       return undefined;
     const rejected = statuses.find(({ certificateError }) => certificateError !== undefined);
     if (rejected !== undefined) throw await createNotFollowingError(rejected);
     return true;
-  });
+  };
+  const timeoutMs = computeStartTimeoutMs(cluster);
+  if (!(await pollStartup(children, check, { timeoutMs })))
+    throw await createNotReadyError('unreachable', children, timeoutMs);
 }
 
 export async function waitForJoin(
@@ -92,16 +144,17 @@ export async function waitForJoin(
   timeoutMs: number,
 ): Promise<void> {
   const check = async () => (await isMember()) || undefined;
-  await pollStartup([child], check, { timeoutMs, timeoutCode: 'outcome-unknown' });
+  if (!(await pollStartup([child], check, { timeoutMs })))
+    throw await createNotReadyError('outcome-unknown', [child], timeoutMs);
 }
 
-/** Polls `check` until it returns a value. Throws on timeout, or if too many processes exit early. */
+/** Polls `check` until it returns a value. Returns undefined on timeout. Throws if too many processes exit early. */
 async function pollStartup<T>(
   children: readonly LaunchedNode[],
   check: (running: readonly LaunchedNode[]) => Promise<T | undefined>,
-  options: WaitOptions<T> = {},
-): Promise<T> {
-  const { timeoutMs = START_TIMEOUT_MS, timeoutCode = 'unreachable', failuresMax = 0 } = options;
+  options: WaitOptions,
+): Promise<T | undefined> {
+  const { timeoutMs, failuresMax = 0 } = options;
   const exits = new Map<LaunchedNode, ProcessExit>();
   const reportedFailures = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
@@ -118,11 +171,17 @@ async function pollStartup<T>(
     }
     return check(children.filter((child) => !exits.has(child)));
   };
-  const result = (await pollUntil(checkExitsThenPoll, timeoutMs, POLL_MS)) ?? options.getFallback?.();
-  if (result !== undefined) return result;
+  return await pollUntil(checkExitsThenPoll, timeoutMs, POLL_MS);
+}
+
+async function createNotReadyError(
+  code: RaftErrorCode,
+  children: readonly LaunchedNode[],
+  timeoutMs: number,
+): Promise<RaftError> {
   const names = children.map(({ node }) => node.name).join(', ');
   const output = await Promise.all(children.map(formatLastOutput));
-  throw new RaftError(timeoutCode, `Not ready after ${timeoutMs / 1000} s: ${names}.${output.join('')}`, {
+  return new RaftError(code, `Not ready after ${timeoutMs / 1000} s: ${names}.${output.join('')}`, {
     suggestions: ['raft status   # shows what is wrong'],
   });
 }

@@ -24,16 +24,8 @@ const POLL_MS = 20;
 /** Ends a test that hangs. */
 const WAIT_MS = 60_000;
 
-/**
- * `cluster up` has no flag for the election timeout, so each new node preloads this. Keep the timeout below 2 s: a
- * removed node takes up to twelve times as long to stop, and `cluster up` waits for 30 s.
- */
-const EXTEND_ELECTION_TIMEOUT = "if (process.argv[2] === 'node') process.argv.push('--election-timeout-ms=1500');";
-
 /** For tests that expect no unplanned election: with the default timeout, a busy machine causes one now and then. */
-export const STEADY_LEADER: RunOptions = {
-  env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(EXTEND_ELECTION_TIMEOUT)}` },
-};
+export const STEADY_LEADER: RunOptions = { env: { RAFT_NODE_ELECTION_TIMEOUT_MS: '1500' } };
 
 /** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
 export class TestCluster {

@@ -1,0 +1,32 @@
+// Explains why a local cluster has not started in time, with the health rules of `raft status`.
+
+import { diagnose } from '../health/diagnose.ts';
+import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs } from '../health/election-timeout.ts';
+import { observeCluster } from '../monitor/watch-cluster.ts';
+import { toTargetCluster } from '../target-cluster.ts';
+import type { Cluster } from './cluster-format.ts';
+
+interface StartDiagnosis {
+  readonly causes: readonly string[];
+  /** What to do after the nodes have been stopped. */
+  readonly suggestions: readonly string[];
+}
+
+/** `allowedDelayMs` is the election timeout that the expired wait was long enough for. */
+export async function diagnoseStart(cluster: Cluster, allowedDelayMs: number): Promise<StartDiagnosis> {
+  const observation = await observeCluster(toTargetCluster(cluster));
+  const problems = diagnose(observation, { isLocal: true });
+  const isStillStarting = observation.nodes.some(({ state }) => state === 'starting' || state === 'silent');
+  const isSlow = isStillStarting || problems.some(({ code }) => code === 'slow-disk' || code === 'starved');
+  const timeoutMs =
+    findBetterElectionTimeoutMs(observation) ?? (isSlow ? proposeElectionTimeoutMs(2 * allowedDelayMs) : undefined);
+  return {
+    causes: problems.map(({ message }) => message),
+    suggestions: [
+      timeoutMs === undefined
+        ? 'Start the nodes without waiting, and see what would help: raft cluster start && raft status'
+        : `Give a slow host more time: raft cluster up --election-timeout-ms ${timeoutMs}`,
+      'Read their output: raft cluster logs',
+    ],
+  };
+}

@@ -1,0 +1,46 @@
+import { it } from 'vitest';
+import { TestCluster } from './cluster-runner.ts';
+import type { RunOptions } from './runner.ts';
+
+const UP = ['cluster', 'up', '--base-port', '0', '--detach'];
+
+function withSyncsOf(ms: number): RunOptions {
+  const preload = new URL('../../support/slow-disk.mjs', import.meta.url);
+  return { env: { SLOW_SYNC_MS: String(ms), NODE_OPTIONS: `--import=${preload}` } };
+}
+
+it.concurrent('with slow syncs, a cluster says what it waits for, and survives its leader', async ({ expect }) => {
+  await using cluster = await TestCluster.create(undefined, withSyncsOf(550));
+
+  const up = await cluster.run(...UP, '-n', '3');
+
+  expect(up).toMatchObject({ code: 0, stderr: expect.stringMatching(/^Waiting for node.* to start\.$/m) });
+  await cluster.put({ before: 'yes' });
+  await cluster.kill((await cluster.leader()).name);
+  await cluster.put({ after: 'yes' });
+  expect(await cluster.get('before')).toBe('yes');
+});
+
+it.concurrent('a start that gives up names the cause and a longer timeout', async ({ expect }) => {
+  await using cluster = await TestCluster.create(undefined, withSyncsOf(5_000));
+
+  const { code, stderr } = await cluster.run(...UP, '-n', '1');
+
+  expect(code).toBe(69);
+  expect(stderr).toContain('Gave up after waiting 30 s for node1 to start.');
+  expect(stderr).toContain(`raft cluster up --election-timeout-ms 2500 --dir ${cluster.dir}`);
+  expect(await cluster.pids()).toEqual([]);
+});
+
+it.concurrent('the election timeout is remembered, also for added nodes, until it is changed', async ({ expect }) => {
+  await using cluster = await TestCluster.create();
+  const fetchTimeoutMs = async ({ url }: { readonly url: string }) =>
+    JSON.parse(await (await fetch(`${url}/raft/stats`)).text()).stats.electionTimeoutMs;
+  const fetchTimeouts = async () => Promise.all((await cluster.read()).nodes.map(fetchTimeoutMs));
+
+  await cluster.do(`${UP.join(' ')} -n 1 --election-timeout-ms 1200`, 'cluster down', 'cluster up -d', 'cluster add');
+  expect(await fetchTimeouts()).toEqual([1_200, 1_200]);
+
+  await cluster.do('cluster down', 'cluster up -d --election-timeout-ms 900');
+  expect(await fetchTimeouts()).toEqual([900, 900]);
+});
