@@ -14,6 +14,8 @@ x-node: &node
     RAFT_NODE_JOIN: http://raft:7600
     RAFT_NODE_LISTEN: 0.0.0.0:7600
     RAFT_NODE_ADVERTISE: http://{hostname}:7600
+    # Cloud disks and shared CPUs can stall for longer than the default of 250 ms.
+    RAFT_NODE_ELECTION_TIMEOUT_MS: '1000'
     # Whoever can reach these containers can read and change everything.
     RAFT_NODE_INSECURE: 'true'
     # For `docker compose exec raft-0 raft status` and other commands.

@@ -67,6 +67,9 @@ spec:
               value: https://{hostname}.raft:7600
             - name: RAFT_NODE_TLS
               value: /etc/raft/node-{id}.pem
+            # Cloud disks and shared CPUs can stall for longer than the default of 250 ms.
+            - name: RAFT_NODE_ELECTION_TIMEOUT_MS
+              value: '1000'
             # The store may use a quarter of the heap. Raise heap, memory and volume together, here and in backup.yaml.
             - name: NODE_OPTIONS
               value: --max-old-space-size=1024
