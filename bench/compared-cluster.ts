@@ -1,4 +1,4 @@
-/** Three nodes of raft or of etcd as child processes, each system with its default settings. */
+/** The nodes of raft or of etcd as child processes, each system with its default settings. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once, setMaxListeners } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -11,11 +11,13 @@ import { fetchStatus, type Status, sendWrite } from './probes.ts';
 import { plainEnvironment, raft, raftArguments } from './raft.ts';
 import type { System } from './rounds.ts';
 
-const IDS = [1, 2, 3];
-const WAIT_MS_MAX = 30_000;
+const WAIT_MS_MAX = 60_000;
 export const PROBE_INTERVAL_MS = 10;
 
 export interface ClusterOptions {
+  readonly size?: number;
+  /** Makes each sync take this much longer. */
+  readonly syncMs?: number;
   readonly tls?: boolean;
   readonly distance?: Distance;
 }
@@ -79,13 +81,16 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Prepares addresses and certificates. Starting is a separate step, so that it can be timed. */
-  static async create(system: System, { tls = false, distance }: ClusterOptions = {}): Promise<Cluster> {
+  static async create(
+    system: System,
+    { size = 3, syncMs, tls = false, distance }: ClusterOptions = {},
+  ): Promise<Cluster> {
     const directory = createDirectory();
     const authority = join(directory, 'tls');
     if (tls) raft('tls', 'init', authority);
-    const urls = (await findFreePorts(3 * IDS.length)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
+    const urls = (await findFreePorts(3 * size)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
     const members: Member[] = [];
-    for (const id of IDS) {
+    for (let id = 1; id <= size; id++) {
       const [url = '', secondUrl = '', httpUrl = ''] = urls.splice(0, 3);
       const peerUrl = system === 'raft' ? url : secondUrl;
       const advertisedUrl = (await distance?.to(peerUrl)) ?? peerUrl;
@@ -94,7 +99,8 @@ export class Cluster implements AsyncDisposable {
     }
     const peers = members.map(({ id, advertisedUrl }) => `${id}=${advertisedUrl}`).join(',');
     const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
-    const nodes = members.map((member) => new Node(member.url, buildCommand(member, peers)));
+    const prefix = syncMs === undefined ? [] : buildSlowDiskPrefix(system, syncMs);
+    const nodes = members.map((member) => new Node(member.url, [...prefix, ...buildCommand(member, peers)]));
     return new Cluster(
       system,
       directory,
@@ -151,6 +157,14 @@ export class Cluster implements AsyncDisposable {
     await Promise.all(this.nodes.map((node) => node.kill()));
     removeDirectory(this.directory);
   }
+}
+
+/** strace cannot single out raft's writes with O_DSYNC, so raft gets a preload instead. */
+function buildSlowDiskPrefix(system: System, syncMs: number): string[] {
+  const preload = new URL('../test/support/slow-disk.mjs', import.meta.url);
+  if (system === 'raft') return ['env', `SLOW_SYNC_MS=${syncMs}`, `NODE_OPTIONS=--import=${preload}`];
+  const delay = ['--trace=fsync,fdatasync', `--inject=fsync,fdatasync:delay_exit=${syncMs}ms`];
+  return ['strace', '--daemonize', '--follow-forks', '--seccomp-bpf', '--output=/dev/null', ...delay];
 }
 
 function buildRaftCommand({ id, dataDir, url, advertisedUrl, tls }: Member, peers: string): string[] {
