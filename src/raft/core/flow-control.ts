@@ -34,12 +34,15 @@ export interface FlowControl {
   minRoundTripMs: number;
   /** The highest throughput of the current measurement. */
   bytesPerMs: number;
+  /** The longest round trip of a bare heartbeat in the current measurement; null if there was none. */
+  maxHeartbeatMs: number | null;
 }
 
 interface SentRequest {
   readonly bytes: number;
   readonly sentAtMs: number;
   readonly delivered: DeliveryBaseline;
+  readonly isHeartbeat: boolean;
 }
 
 /**
@@ -59,6 +62,7 @@ export function createFlowControl(): FlowControl {
     measuredSinceMs: Number.NEGATIVE_INFINITY,
     minRoundTripMs: Number.POSITIVE_INFINITY,
     bytesPerMs: 0,
+    maxHeartbeatMs: null,
   };
 }
 
@@ -88,7 +92,9 @@ export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
 }
 
 /** Updates the measurement and the limit after a peer has responded to a request. */
-export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivered }: SentRequest, nowMs: number): void {
+export function updateFlowControl(flow: FlowControl, request: SentRequest, nowMs: number): void {
+  const { bytes, sentAtMs, delivered, isHeartbeat } = request;
+  if (isHeartbeat) flow.maxHeartbeatMs = Math.max(flow.maxHeartbeatMs ?? 0, nowMs - sentAtMs);
   // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
   flow.deliveredBytes += bytes;
@@ -103,6 +109,9 @@ export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivere
     (flow.deliveredBytes - delivered.bytes) /
     Math.max(SAMPLE_INTERVAL_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
   flow.bytesPerMs = Math.max(flow.bytesPerMs, sampleBytesPerMs);
-  const capacityBytes = flow.bytesPerMs * (flow.minRoundTripMs + TARGET_QUEUE_DELAY_MS);
+  // While heartbeats are prompt, the data waits for the disk and not on the link. One sync can then take more of it.
+  const isLinkIdle = flow.maxHeartbeatMs !== null && flow.maxHeartbeatMs < TARGET_QUEUE_DELAY_MS;
+  const queueMs = Math.max(TARGET_QUEUE_DELAY_MS, isLinkIdle ? 2 * flow.minRoundTripMs : 0);
+  const capacityBytes = flow.bytesPerMs * (flow.minRoundTripMs + queueMs);
   flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, capacityBytes)));
 }
