@@ -17,8 +17,11 @@ import type { Timeouts } from './timing.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
-  /** Writes a batch durably, in the order of `Persist`'s fields. Calls must not overlap. A failure stops the node. */
-  persist(batch: Omit<Persist, 'sequence'>): Promise<void>;
+  /**
+   * Writes a batch durably, in the order of `Persist`'s fields. Calls must not overlap. A failure stops the node. A
+   * batch that takes many syncs calls `onProgress` between them.
+   */
+  persist(batch: Omit<Persist, 'sequence'>, onProgress?: () => void): Promise<void>;
   /**
    * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries.
    * The first entry is returned even if it exceeds `bytesMax`.

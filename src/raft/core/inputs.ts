@@ -42,6 +42,8 @@ export type Input =
   | { readonly type: 'transferLeadership'; readonly transferId: number; readonly target: NodeId | null }
   /** Every disk write (`Persist`) up to and including this sequence number is durable. */
   | { readonly type: 'persisted'; readonly sequence: number }
+  /** The disk has finished a part of a long write, so it is not hung. Nothing counts as durable yet. */
+  | { readonly type: 'diskProgressed' }
   /** The last part of a leader's snapshot has arrived, and the snapshot is intact. */
   | { readonly type: 'snapshotReceived'; readonly snapshot: SnapshotInfo }
   /**

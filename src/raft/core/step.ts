@@ -56,6 +56,9 @@ function dispatch(draft: Draft, input: Input): void {
       return receiveReads(draft, input.readIds);
     case 'persisted':
       return receivePersisted(draft, input.sequence);
+    case 'diskProgressed':
+      for (const pendingPersist of draft.state.pendingPersists) pendingPersist.sinceMs = draft.state.nowMs;
+      return;
     case 'snapshotReceived':
       return installSnapshot(draft, input.snapshot);
     case 'snapshotSaved':

@@ -244,7 +244,7 @@ export class CoreDriver {
   async #persistThenSend(write: NextWrite): Promise<void> {
     if (write.persist !== null) {
       this.#recorder.recordWriteStart();
-      await this.#store.persist(write.persist);
+      await this.#store.persist(write.persist, () => this.enqueue({ type: 'diskProgressed' }));
       this.#recorder.recordWriteEnd(write.persist);
     }
     if (this.#isStopped) return;

@@ -55,9 +55,9 @@ export class DurableStore implements LogStore {
     return this.#deps.log.hasAllFiles();
   }
 
-  async persist(batch: PersistBatch): Promise<void> {
+  async persist(batch: PersistBatch, onProgress?: () => void): Promise<void> {
     assert(this.#pendingPersist === undefined, 'persist was called before the previous call had finished');
-    this.#pendingPersist = this.#runOrMarkFailed(() => this.#persistInOrder(batch));
+    this.#pendingPersist = this.#runOrMarkFailed(() => this.#persistInOrder(batch, onProgress));
     try {
       await this.#pendingPersist;
     } finally {
@@ -106,7 +106,7 @@ export class DurableStore implements LogStore {
   }
 
   /** Each part of the batch is durable before the next starts. See `Effects` for why this order is safe. */
-  async #persistInOrder(batch: PersistBatch): Promise<void> {
+  async #persistInOrder(batch: PersistBatch, onProgress?: () => void): Promise<void> {
     // Check the directory lock only if it was not verified recently: `await` delays the write until the caller yields.
     if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {
@@ -128,8 +128,8 @@ export class DurableStore implements LogStore {
     }
     const lastTerm = batch.entries.at(-1)?.term ?? 0;
     assert(lastTerm <= this.#hardState.currentTerm, `Term ${lastTerm} is not durable before its entries`);
-    await this.#deps.log.append(batch.entries);
-    if (batch.compactThrough !== undefined) await this.#deps.log.compactThrough(batch.compactThrough);
+    await this.#deps.log.append(batch.entries, onProgress);
+    if (batch.compactThrough !== undefined) await this.#deps.log.compactThrough(batch.compactThrough, onProgress);
   }
 
   async #runOrMarkFailed<T>(action: () => Promise<T>): Promise<T> {

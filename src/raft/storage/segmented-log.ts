@@ -77,7 +77,7 @@ export class SegmentedLog {
   }
 
   /** Makes entries durable. This takes one write and one sync, unless the batch is too large or the segment is full. */
-  async append(entries: readonly Entry[]): Promise<void> {
+  async append(entries: readonly Entry[], onProgress?: () => void): Promise<void> {
     this.#assertContiguous(entries);
     let position = 0;
     for (let nextEntry = entries[position]; nextEntry !== undefined; nextEntry = entries[position]) {
@@ -91,6 +91,7 @@ export class SegmentedLog {
       for (const entry of batch) this.#terms.append(entry.index, entry.term);
       this.#lastIndex = this.#openSegment.segment.lastIndex;
       position += count;
+      if (position < entries.length) onProgress?.();
     }
   }
 
@@ -113,7 +114,7 @@ export class SegmentedLog {
    * crash leaves no gap. Only closed segments can be deleted, so if the open segment starts at or before `index`, this
    * first closes it and starts a new segment.
    */
-  async compactThrough(index: LogIndex): Promise<void> {
+  async compactThrough(index: LogIndex, onProgress?: () => void): Promise<void> {
     if (this.#openSegment.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
     for (
       let oldest = this.#closedSegments[0];
@@ -124,6 +125,7 @@ export class SegmentedLog {
       this.#closedSegments.shift();
       await this.#disk.unlink(oldest.path);
       await this.#disk.fsyncDir(LOG_DIRECTORY);
+      onProgress?.();
     }
   }
 

@@ -23,9 +23,9 @@ export function tapStore(openedStore: OpenedStore, getTaps: () => readonly Tap[]
   const { store } = openedStore;
   const persist = store.persist.bind(store);
   for (const tap of getTaps()) tap.onStoreOpened?.(openedStore);
-  store.persist = async (batch) => {
+  store.persist = async (batch, onProgress) => {
     for (const tap of getTaps()) tap.onWriteStarted?.(batch);
-    await persist(batch);
+    await persist(batch, onProgress);
     for (const tap of getTaps()) tap.onWriteDurable?.(batch);
   };
   return openedStore;
