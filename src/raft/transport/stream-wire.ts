@@ -133,6 +133,7 @@ interface PendingReply {
   /** Undefined for a greeting. */
   readonly requestType: RequestType | undefined;
   readonly dataBytes: number;
+  readonly greetingKind: FrameKind;
   readonly deadlineMs: number;
 }
 
@@ -175,7 +176,7 @@ class PeerStream {
     // The request queues behind earlier ones, so its timeout grows with all pending bytes.
     this.#pendingBytes += dataBytes;
     const deadlineMs = sentMs + computeTransferTimeoutMs(this.#timeouts.peerResponseMs, this.#pendingBytes);
-    this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, dataBytes });
+    this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, dataBytes, greetingKind });
     this.#writer.write(hello, frame);
   }
 
@@ -190,7 +191,7 @@ class PeerStream {
     const silentMsMax = computeTransferTimeoutMs(this.#timeouts.peerSilenceMs, this.#pendingBytes);
     if (silentMs >= silentMsMax || oldest.deadlineMs <= nowMs) this.close();
     // A peer that is only waiting for its disk answers a greeting at once.
-    else if (silentMs > 0) this.#stream.write(encodeStreamFrame(createFrame('greeting', 0)));
+    else if (silentMs > 0) this.#stream.write(encodeStreamFrame(createFrame(oldest.greetingKind, 0)));
     return true;
   }
 
