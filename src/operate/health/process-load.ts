@@ -19,7 +19,9 @@ export function isEventLoopDelayed({ stats }: NodeReport): boolean {
 const STALL_MS = 500;
 
 export function isStalling({ report }: ObservedNode): boolean {
-  return (report?.stats.latencies.loopDelay.recent.p99Ms ?? 0) >= STALL_MS;
+  return (
+    (report?.stats.latencies.loopDelay.recent.p99Ms ?? 0) >= Math.max(STALL_MS, report?.stats.electionTimeoutMs ?? 0)
+  );
 }
 
 export function isCpuSaturated({ stats }: NodeReport): boolean {
