@@ -10,7 +10,7 @@ export interface Timing {
 
 export const DEFAULT_TIMING: Timing = { electionTimeoutMsMin: 250, electionTimeoutMsMax: 500, heartbeatMs: 25 };
 
-/** A server's other timeouts, in milliseconds. They grow with the election timeout, so that none of them caps it. */
+/** The timeouts that grow with the election timeout, because fixed ones would cap it. In milliseconds. */
 export interface Timeouts {
   /** A disk operation that takes longer is hung. One write can need several syncs, and queue behind another. */
   readonly diskMs: number;

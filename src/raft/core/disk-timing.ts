@@ -31,22 +31,19 @@ export function isLeaderDiskStalled(state: CoreState): boolean {
   const writingForMs = nowMs - (pendingPersists[0]?.sinceMs ?? nowMs);
   const graceMs = LEADER_WRITE_GRACE_TIMEOUTS * options.electionTimeoutMsMax;
   if (writingForMs <= graceMs) return false;
-  const othersMs = estimateQuorumWriteMs(state, /* leaderWriteMs */ Number.POSITIVE_INFINITY);
-  return writingForMs > Math.min(diskMs, graceMs + WRITE_TIME_RATIO_MAX * othersMs);
+  return writingForMs > Math.min(diskMs, graceMs + WRITE_TIME_RATIO_MAX * estimateOthersWriteMs(state));
 }
 
-/** Whether a peer takes far longer than the majority to acknowledge entries. It may still answer heartbeats. */
-export function isPeerDiskStalled(state: CoreState, id: NodeId): boolean {
-  const quorumMs = estimateQuorumWriteMs(state, /* leaderWriteMs */ 0);
-  return getPendingWriteAgeMs(state, id) > state.options.electionTimeoutMsMax + WRITE_TIME_RATIO_MAX * quorumMs;
+/** Returns how long so many syncs take on the slowest of these peers, by its last write, unless its disk hangs. */
+export function estimateSyncsMs({ options, peers }: CoreState, ids: Iterable<NodeId>, syncCount: number): number {
+  const syncMs = Math.max(0, ...[...ids].map((id) => peers.get(id)?.lastWrite?.tookMs ?? 0));
+  return Math.min(syncCount * syncMs, deriveTimeouts(options).diskMs);
 }
 
-/** Returns how long the fastest quorum takes to store entries, judging by each peer's last and current write. */
-function estimateQuorumWriteMs(state: CoreState, leaderWriteMs: number): number {
+/** Returns how long the fastest quorum without the leader takes for a write, by each peer's last and current one. */
+function estimateOthersWriteMs(state: CoreState): number {
   const estimateWriteMs = (id: NodeId) =>
-    id === state.options.id
-      ? leaderWriteMs
-      : Math.max(state.peers.get(id)?.writeMs ?? Number.POSITIVE_INFINITY, getPendingWriteAgeMs(state, id));
+    Math.max(state.peers.get(id)?.lastWrite?.tookMs ?? Number.POSITIVE_INFINITY, getPendingWriteAgeMs(state, id));
   // Negated, because `computeQuorumValue` prefers high values.
   return -computeQuorumValue(state.configuration, (id) => -estimateWriteMs(id));
 }

@@ -4,8 +4,8 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, createConfiguration, getQuorumSize, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
+import { deriveTimeouts } from '../timing.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
-import { isPeerDiskStalled } from './disk-timing.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
@@ -65,6 +65,7 @@ function createChange(state: CoreState, request: ChangeRequest): MembershipChang
     before: state.configuration,
     catchUps: new Map(),
     pauseGraceUntilMs: null,
+    diskCheckSinceMs: null,
     refusal: null,
   };
 }
@@ -164,7 +165,11 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
       if (silenceAction?.type === 'wait' && toleratesPause(state, change)) return silenceAction;
       return (
         checkTargetQuorum(state, change, /* assumedAlive */ []) ??
-        silenceAction ?? { type: 'append', configuration: { ...target, oldVoters: configuration.voters } }
+        silenceAction ??
+        checkTargetDisks(state, change) ?? {
+          type: 'append',
+          configuration: { ...target, oldVoters: configuration.voters },
+        }
       );
     }
   }
@@ -179,7 +184,7 @@ function checkNewVotersResponsive(
   { catchUps, isForced }: MembershipChange,
 ): ChangeAction | undefined {
   const isForcedAndUpToDate = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
-  const unresponsive = [...catchUps].filter(([id]) => !isResponsive(state, id) && !isForcedAndUpToDate(id));
+  const unresponsive = [...catchUps].filter(([id]) => !hasRecentContact(state, id) && !isForcedAndUpToDate(id));
   if (unresponsive.length === 0) return undefined;
   const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0 ? { type: 'wait' } : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
@@ -213,28 +218,43 @@ function checkTargetQuorum(
   change: MembershipChange,
   assumedAlive: readonly Member[],
 ): ChangeAction | undefined {
-  const refusal = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
+  const isAlive = (id: NodeId) => hasRecentContact(state, id) || containsId(assumedAlive, id);
+  const refusal = change.isForced ? undefined : findQuorumRisk(change, isAlive);
   if (refusal === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal };
 }
 
+/**
+ * Returns `wait` until the new voters and a majority of C_new have shown that their disks work, and `fail` if they do
+ * not. Contact is no proof, because a node answers heartbeats during a write that may never finish.
+ */
+function checkTargetDisks(state: CoreState, change: MembershipChange): ChangeAction | undefined {
+  if (change.isForced) return undefined;
+  const { options, peers, log, nowMs } = state;
+  change.diskCheckSinceMs ??= nowMs;
+  const freshSinceMs = change.diskCheckSinceMs - options.electionTimeoutMsMax;
+  const hasWorkingDisk = (id: NodeId): boolean => {
+    if (id === options.id) return true;
+    const peer = peers.get(id);
+    if (peer === undefined || !hasRecentContact(state, id)) return false;
+    return peer.matchIndex === log.lastIndex || (peer.lastWrite !== null && peer.lastWrite.atMs >= freshSinceMs);
+  };
+  const behind = [...change.catchUps.keys()].filter((id) => !hasWorkingDisk(id));
+  const quorumRisk = findQuorumRisk(change, hasWorkingDisk);
+  if (quorumRisk === undefined && behind.length === 0) return undefined;
+  if (nowMs - change.diskCheckSinceMs < deriveTimeouts(options).diskMs) return { type: 'wait' };
+  return { type: 'fail', refusal: quorumRisk ?? { reason: 'catch-up-failed', behind } };
+}
+
 /** Refuses if C_new lacks a responsive majority, not counting `reserved` nodes, which have permission to stop. */
-function findQuorumRisk(
-  state: CoreState,
-  change: MembershipChange,
-  assumedAlive: readonly Member[],
-): ChangeRefusal | undefined {
+function findQuorumRisk(change: MembershipChange, isAlive: (id: NodeId) => boolean): ChangeRefusal | undefined {
   const { voters } = change.target;
-  const silent = voters.map(({ id }) => id).filter((id) => !isResponsive(state, id) && !containsId(assumedAlive, id));
+  const silent = voters.map(({ id }) => id).filter((id) => !isAlive(id));
   const quorum = getQuorumSize(voters.length);
   if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
   const reserved = voters.map(({ id }) => id).filter((id) => change.reserved.includes(id) && !silent.includes(id));
   return voters.length - silent.length - reserved.length < quorum ? { reason: 'stop-reserved', reserved } : undefined;
-}
-
-function isResponsive(state: CoreState, id: NodeId): boolean {
-  return hasRecentContact(state, id) && !isPeerDiskStalled(state, id);
 }
 
 function rejectChange(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {
@@ -291,7 +311,7 @@ function trackCatchUps(
     const status = catchUp.isDone ? 'done' : advanceCatchUp(state, catchUp, id);
     catchUp.isDone = status === 'done';
     // A learner that has caught up counts as making progress for as long as it responds.
-    if (catchUp.isDone && isResponsive(state, id)) catchUp.progressMs = state.nowMs;
+    if (catchUp.isDone && hasRecentContact(state, id)) catchUp.progressMs = state.nowMs;
     if (status === 'failed') behind.push(id);
     if (status === 'under-way') isUnderWay = true;
   }

@@ -63,7 +63,7 @@ function createPeerProgress(state: CoreState): PeerProgress {
     confirmedRequestId: 0,
     contactMs: null,
     roundTripMs: Number.POSITIVE_INFINITY,
-    writeMs: null,
+    lastWrite: null,
     lastSentMs: Number.NEGATIVE_INFINITY,
     pausedUntilMs: 0,
     readingSinceMs: null,

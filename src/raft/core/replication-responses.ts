@@ -73,7 +73,7 @@ function countDeliveredBytes(
 function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
     progress.matchIndex = request.lastIndex;
-    if (request.bytes > 0) progress.writeMs = state.nowMs - request.sentAtMs;
+    if (request.bytes > 0) progress.lastWrite = { atMs: state.nowMs, tookMs: state.nowMs - request.sentAtMs };
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
   }
   if (request.leaderCommit > progress.knownCommitIndex) progress.knownCommitIndex = request.leaderCommit;

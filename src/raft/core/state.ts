@@ -94,8 +94,8 @@ export interface PeerProgress {
   contactMs: number | null;
   /** How long the latest response took; infinite before the first, and after a lost request. */
   roundTripMs: number;
-  /** How long the peer took for its latest acknowledgement of data; null before the first. */
-  writeMs: number | null;
+  /** When the peer last acknowledged new data, and how long that took; null before the first time. */
+  lastWrite: { readonly atMs: number; readonly tookMs: number } | null;
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
@@ -164,7 +164,7 @@ export interface Transfer {
 /** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
 export interface PendingPersist {
   readonly sequence: number;
-  /** When the write started. Moved forward by a pause of the process, which must not look like a slow disk. */
+  /** When the write was queued, or the disk last finished a part of a long one. Moved forward by a pause. */
   sinceMs: number;
   /** Entries up to this index are durable after the write. Lowered when a later step truncates the log. */
   lastIndex: LogIndex;

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { deriveTimeouts } from '../timing.ts';
+import { estimateSyncsMs } from './disk-timing.ts';
 import type { Draft } from './draft.ts';
 import type { TransferRejectReason } from './effects.ts';
 import { hasRecentContact } from './peers.ts';
@@ -7,6 +7,9 @@ import { appendProposals } from './proposals.ts';
 import { getVoterIds, isVoter } from './quorum.ts';
 import { replicateTo } from './replication.ts';
 import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } from './state.ts';
+
+/** The most syncs in a row: two for the target to catch up, two for its vote, and four for a voter's term and vote. */
+const TRANSFER_SYNCS = 8;
 
 /**
  * Starts a leadership transfer (dissertation 3.10): the target receives the rest of the log, then TimeoutNow.
@@ -24,18 +27,10 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
-  const deadlineMs = state.nowMs + computeTransferLimitMs(state, target);
+  const deadlineMs =
+    state.nowMs + state.options.electionTimeoutMsMax + estimateSyncsMs(state, [target], TRANSFER_SYNCS);
   state.transfer = { transferId, target, deadlineMs, sentMs: null };
   advanceTransfer(draft);
-}
-
-/** The most syncs in a row: two for the target to catch up, two for its vote, and four for a voter's term and vote. */
-const TRANSFER_SYNCS = 8;
-
-/** Allows an election timeout, and the time that disks as slow as the target's need. */
-function computeTransferLimitMs({ options, peers }: CoreState, target: NodeId): number {
-  const syncsMs = TRANSFER_SYNCS * (peers.get(target)?.writeMs ?? 0);
-  return options.electionTimeoutMsMax + Math.min(syncsMs, deriveTimeouts(options).diskMs);
 }
 
 /** Sends TimeoutNow once the target has the complete log, and repeats it because it may be lost. */

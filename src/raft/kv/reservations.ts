@@ -4,6 +4,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
+import { estimateSyncsMs } from '../core/disk-timing.ts';
 import { hasRecentContact } from '../core/peers.ts';
 import { containsId, getVoterIds, isQuorum } from '../core/quorum.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -63,13 +64,15 @@ export class StopReservations {
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
     // A node that has just crashed still counts as recently heard from, so require responses to new requests.
-    const { commitIndex, nextRequestId } = core;
-    const isReady = (id: NodeId) => this.#isCaughtUp(id, commitIndex, nextRequestId);
-    await pollUntil(
-      clock,
-      () => [request.id, ...getVoterIds(core.configuration)].every(isReady),
-      core.options.electionTimeoutMsMax,
-    );
+    const { nextRequestId } = core;
+    // Require uncommitted entries too: a node whose disk hangs in their write still answers heartbeats for a while.
+    const { lastIndex } = core.log;
+    const isReady = (id: NodeId) => this.#isCaughtUp(id, lastIndex, nextRequestId);
+    const ids = [request.id, ...getVoterIds(core.configuration)];
+    await pollUntil(clock, () => ids.every(isReady), core.options.electionTimeoutMsMax);
+    // A slow disk needs one sync for its current write, and one for the next.
+    const writingIds = ids.filter((id) => hasRecentContact(core, id) && !isReady(id));
+    await pollUntil(clock, () => writingIds.every(isReady), estimateSyncsMs(core, ids, 2));
     const result = this.#decisionQueue.then(() => this.#grantIfSafe(request, isReady, options));
     this.#decisionQueue = result.catch(() => {});
     return await result;

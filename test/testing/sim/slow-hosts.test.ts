@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { SimCluster, type SimClusterOptions } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
 import { outcomeOf, runUntil, serverOf } from '../../support/sim-scenario.ts';
 
@@ -10,18 +10,26 @@ interface Hosts {
   readonly initialSize?: number;
   readonly syncMs?: number;
   readonly timeoutMs?: number;
+  readonly log?: Pick<SimClusterOptions, 'limits' | 'snapshotLogBytesMin'>;
 }
 
-async function startCluster({ size = 3, initialSize = size, syncMs = 0, timeoutMs = 250 }: Hosts = {}) {
+/** Small enough that the tests also start new segments and compact the log, which takes more syncs. */
+const SMALL_LOG = { limits: { segmentBytesMax: 4_096, segmentFillBytes: 1_024 }, snapshotLogBytesMin: 4_096 };
+
+async function startCluster({
+  size = 3,
+  initialSize = size,
+  syncMs = 0,
+  timeoutMs = 250,
+  log = SMALL_LOG,
+}: Hosts = {}) {
   const cluster = new SimCluster({
     seed: Number(process.env.SEED ?? 1),
     size,
     initialSize,
     network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
     diskMsMax: 1,
-    // Small enough that the tests also start new segments and compact the log, which takes more syncs.
-    limits: { segmentBytesMax: 4_096, segmentFillBytes: 1_024 },
-    snapshotLogBytesMin: 4_096,
+    ...log,
     createMachine: () => new KvMachine(),
   });
   for (const node of cluster.nodes) {
@@ -41,13 +49,13 @@ async function waitForCommittedLeader(cluster: SimCluster, withinMs: number): Pr
   return requirePresent(cluster.findLeader(), 'leader');
 }
 
-const put = (node: SimNode) => serverOf(node).command(Buffer.from(`put key ${'x'.repeat(100)}`));
+const put = (node: SimNode, bytes = 100) => serverOf(node).command(Buffer.from(`put key ${'x'.repeat(bytes)}`));
 
 /** Sends a write every `intervalMs` from now on. The result fills with the errors. */
-function keepWriting(cluster: SimCluster, node: SimNode, intervalMs = 200): readonly unknown[] {
+function keepWriting(cluster: SimCluster, node: SimNode, intervalMs = 200, bytes?: number): readonly unknown[] {
   const errors: unknown[] = [];
   const write = (): void => {
-    put(node).catch((error) => errors.push(error.code));
+    put(node, bytes).catch((error) => errors.push(error.code));
     cluster.clock.after(intervalMs, write);
   };
   write();
@@ -67,6 +75,9 @@ function setVoters(leader: SimNode, nodes: readonly SimNode[]) {
   const voters = nodes.map(({ id, address }) => ({ id, url: address }));
   return serverOf(leader).changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
 }
+
+const reserveStop = (leader: SimNode, { id }: SimNode) =>
+  serverOf(leader).reserveStop({ id, owner: 'test', ttlMs: 60_000 });
 
 describe('disks that stay slow', () => {
   const DISKS = [
@@ -143,15 +154,55 @@ describe('disks that stay slow', () => {
     await runUntil(cluster, 600, hasSteppedDown(leader));
   });
 
-  it('a change that would depend on a hung disk is refused, although its node still answers heartbeats', async () => {
-    const { cluster, leader, followers } = await startCluster();
-    const hung = requirePresent(followers[0], 'follower');
-    hung.isDiskHung = true;
+  it('a slow disk does not throttle large writes as a slow link would', async () => {
+    const { cluster, leader } = await startCluster({ syncMs: 600, log: { limits: {} } });
+    const errors = keepWriting(cluster, leader, 100, 20_000);
+    await pass(cluster, 25_000);
+    expect(errors).toEqual([]);
+  });
+
+  it('a write of many syncs is not taken for a hung disk', async () => {
+    const { cluster, leader } = await startCluster({ size: 1, syncMs: 600 });
+    const term = serverOf(leader).currentTerm();
+    for (let i = 0; i < 30; i++) put(leader, 1_000).catch(() => {});
+    await pass(cluster, 40_000);
+    expect(serverOf(leader).status()).toMatchObject({ role: 'leader', term });
+  });
+
+  it('a change may depend on slow disks, and so may a stop', async () => {
+    const { cluster, leader, followers } = await startCluster({ size: 5, log: { limits: {} } });
+    for (const node of followers.slice(2)) node.syncMs = 600;
     keepWriting(cluster, leader);
-    await pass(cluster, 1_000);
-    expect(await outcomeOf(cluster, setVoters(leader, [leader, hung]))).toBe('quorum-at-risk');
+    await pass(cluster, 3_000);
+    expect(await outcomeOf(cluster, setVoters(leader, [leader, ...followers.slice(1)]))).toHaveProperty('index');
+    expect(await outcomeOf(cluster, reserveStop(leader, leader))).toMatchObject({ index: expect.any(Number) });
   });
 });
+
+describe.each([0, 200, 600])(
+  'beside syncs of %i ms, a node that answers heartbeats although its disk hangs',
+  (syncMs) => {
+    async function hangFollower() {
+      const { cluster, leader, followers } = await startCluster({ syncMs });
+      const [hung, healthy] = [requirePresent(followers[0], 'follower'), requirePresent(followers[1], 'follower')];
+      await pass(cluster, 5_000);
+      hung.isDiskHung = true;
+      put(leader).catch(() => {});
+      await pass(cluster, 50);
+      return { cluster, leader, hung, healthy };
+    }
+
+    it('does not count toward the majority after a change', async () => {
+      const { cluster, leader, hung } = await hangFollower();
+      expect(await outcomeOf(cluster, setVoters(leader, [leader, hung]))).toBe('quorum-at-risk');
+    });
+
+    it('does not count toward the majority after a stop', async () => {
+      const { cluster, leader, hung, healthy } = await hangFollower();
+      expect(await outcomeOf(cluster, reserveStop(leader, healthy))).toMatchObject({ index: null, unready: [hung.id] });
+    });
+  },
+);
 
 describe.each([
   { stallMs: 80, runMs: 20 },

@@ -14,7 +14,7 @@ const PRNG = createPrng(0);
 export function normalize(core: CoreState): void {
   for (const peer of core.peers.values()) {
     const pausedUntilMs = Math.max(0, peer.pausedUntilMs - core.nowMs);
-    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0, writeMs: null });
+    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0, lastWrite: null });
     // These matter only for large entries, reads and removals.
     reset(peer, { flow: createFlowControl(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
     for (const flight of peer.flights.values())
