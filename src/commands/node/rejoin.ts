@@ -86,7 +86,7 @@ runs in the foreground.`;
     const targetCluster = toTargetCluster(cluster);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
     await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
-    await stopNodes([node]);
+    await stopNodes([node], { command: 'raft node rejoin' });
     // The node rejoins as what it was before: a voter or a learner. `joins` stores this in the cluster file.
     const memberKind = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);

@@ -34,6 +34,7 @@ import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-se
 import type { NodeOptions } from '../../node/open-node.ts';
 import type { RunNodeOptions } from '../../node/run-node.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
+import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -322,7 +323,7 @@ async function loadAndRunNode(options: NodeOptions, seeds: Seeds | undefined, ru
 async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {
   const hasOtherPeers = (await readInitialPeers(dataDir)).some((peer) => peer.id !== id);
   logger.info(removal.message);
-  logger.info(`To add it again: ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
+  logger.info(`${READD_ADVICE} ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
 }
 
 /** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */

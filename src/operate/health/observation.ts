@@ -123,6 +123,8 @@ export interface Observation {
   readonly userCuts: readonly BlockedLink[];
   /** The last error of each local node that is in a restart loop, by node id. */
   readonly lastErrors: ReadonlyMap<string, string>;
+  /** When commands stopped each local node that has restarted repeatedly, in epoch milliseconds, by node id. */
+  readonly requestedStops: ReadonlyMap<string, readonly number[]>;
   readonly duplicateProcesses: readonly DuplicateProcess[];
   /** Includes nodes that have been removed, whose ids still appear in events. */
   readonly knownNodes: readonly KnownNode[];
@@ -145,7 +147,7 @@ export interface DuplicateProcess {
 }
 
 export interface ObservationContext
-  extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors'>> {
+  extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops'>> {
   /** The nodes in the local cluster's directory. They supply the id and name for an address that does not respond. */
   readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
@@ -158,7 +160,7 @@ export function buildObservation(
   context: ObservationContext,
   atMs: number,
 ): Observation {
-  const { isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
+  const { isCutByUser = false, userCuts = [], lastErrors = new Map(), requestedStops = new Map() } = context;
   const clusterId = context.clusterId ?? inferClusterId(results);
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
@@ -219,6 +221,7 @@ export function buildObservation(
     isCutByUser,
     userCuts,
     lastErrors,
+    requestedStops,
     duplicateProcesses,
     knownNodes,
   };

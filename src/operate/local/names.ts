@@ -21,6 +21,9 @@ export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
 /** The value of `JOB_VARIABLE` for a process that is not part of a job, even if its parent is. */
 export const NO_JOB = 'none';
 
+/** Begins the line that a removed node logs before it exits. */
+export const READD_ADVICE = 'To add it again:';
+
 /** Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. */
 export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 

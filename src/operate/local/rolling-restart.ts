@@ -49,7 +49,7 @@ export async function* runRollingRestart(
     const permit = await acquireStopPermit(cluster, node, { waitMs: timeoutMs, signal });
     try {
       signal.throwIfAborted();
-      await stopNodes([node]);
+      await stopNodes([node], { command: 'raft cluster restart' });
       await startStoppedNodes(cluster.dir, [node.name]);
       signal.throwIfAborted();
     } catch (error) {

@@ -4,18 +4,21 @@ import { appendFileSync } from 'node:fs';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { parseStopReason } from '../../lib/text/legacy-messages.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { readLastError, readRecentLines } from './output.ts';
+import { READD_ADVICE } from './names.ts';
+import { readLastError, readLastLines, readRecentLines } from './output.ts';
 
 type NodeOutput = Pick<ClusterNode, 'name' | 'outputPath'>;
 
 /** Earlier releases recognize a clean shutdown by a last line that ends with `has stopped`. */
 const ENDINGS = { stopped: 'has stopped', killed: 'was killed by SIGKILL' } as const;
 const RECORD_PATTERN = new RegExp(`^\\S+ info (raft [a-z ]+): \\S+ (${ENDINGS.stopped}|${ENDINGS.killed})$`);
+const REMOVAL_PATTERN = new RegExp(`^\\S+ info ${READD_ADVICE} `);
 
 /** Call this once the process has exited, so that the record is the last line until the node starts again. */
 export async function recordStop(node: NodeOutput, outcome: keyof typeof ENDINGS, command: string): Promise<void> {
   // An error during the shutdown matters more than who asked for it.
   if ((await readLastError(node)) !== undefined) return;
+  if (await hasExitedAfterRemoval(node)) return;
   const lines = await readRecentLines(node.outputPath).catch(() => []);
   // A node that did not finish its shutdown was killed, and that is for the killing command to record.
   if (outcome === 'stopped' && parseStopReason(lines) === undefined) return;
@@ -32,4 +35,18 @@ export async function readStopCause({ outputPath }: NodeOutput): Promise<string 
   const lines = await readRecentLines(outputPath).catch(() => []);
   const [, command, ending] = RECORD_PATTERN.exec(lines.at(-1) ?? '') ?? [];
   return command && `was ${ending === ENDINGS.killed ? 'killed' : 'stopped'} with ${command}`;
+}
+
+/** Whether a stopped node exited by itself, because it was removed from the cluster. */
+export async function hasExitedAfterRemoval({ outputPath }: NodeOutput): Promise<boolean> {
+  const lines = await readRecentLines(outputPath).catch(() => []);
+  return REMOVAL_PATTERN.test(lines.at(-2) ?? '');
+}
+
+/** Returns the times at which a node exited because a command stopped, killed or removed it, in epoch milliseconds. */
+export async function readRequestedStopTimes({ outputPath }: NodeOutput): Promise<readonly number[]> {
+  const lines = await readLastLines(outputPath, Number.POSITIVE_INFINITY).catch(() => []);
+  return lines
+    .filter((line) => RECORD_PATTERN.test(line) || REMOVAL_PATTERN.test(line))
+    .map((line) => Date.parse(line.slice(0, line.indexOf(' '))));
 }

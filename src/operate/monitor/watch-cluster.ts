@@ -27,7 +27,7 @@ import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
-import { readStopCause } from '../local/stop-record.ts';
+import { readRequestedStopTimes, readStopCause } from '../local/stop-record.ts';
 import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
 import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
@@ -140,8 +140,8 @@ class NativeClusterPoller implements ClusterPoller {
     const { results, context, observation } = hasLeader ? firstView : await this.#reprobeResponsiveNodes(firstView);
     throwIfForbidden(results);
     const peerProbes = await this.#probePeers(planPeerProbes(observation), waitMs);
-    const lastErrors = await this.#readLastErrors(observation);
-    return buildObservation(results, { ...context, peerProbes, lastErrors }, observation.atMs);
+    const restartCauses = await this.#readRestartCauses(observation);
+    return buildObservation(results, { ...context, peerProbes, ...restartCauses }, observation.atMs);
   }
 
   /** Probes the configured servers, and then the other members that they report. */
@@ -268,16 +268,19 @@ class NativeClusterPoller implements ClusterPoller {
     return this.#peerProbes.listLastResponses().filter((probe) => probe !== undefined);
   }
 
-  /** Reads the last error of each local node that restarts repeatedly, by node id. */
-  async #readLastErrors(observation: Observation): Promise<ReadonlyMap<string, string>> {
+  /** Reads from the output of each local node that restarts repeatedly why it stopped. */
+  async #readRestartCauses(observation: Observation): Promise<Pick<Observation, 'lastErrors' | 'requestedStops'>> {
     const nodes = this.#options.localCluster?.nodes ?? [];
-    const errors = new Map<string, string>();
+    const lastErrors = new Map<string, string>();
+    const requestedStops = new Map<string, readonly number[]>();
     for (const restarting of listRestartingNodes(observation)) {
       const node = nodes.find(({ id }) => id === restarting.node.id);
-      const error = node && (await readLastError(node));
-      if (node !== undefined && error !== undefined) errors.set(node.id, error.reason);
+      if (node === undefined) continue;
+      const error = await readLastError(node);
+      if (error !== undefined) lastErrors.set(node.id, error.reason);
+      requestedStops.set(node.id, await readRequestedStopTimes(node));
     }
-    return errors;
+    return { lastErrors, requestedStops };
   }
 }
 

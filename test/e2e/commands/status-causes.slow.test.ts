@@ -38,6 +38,16 @@ it('raft status names a node that restarts again and again, by what the others h
   await printed(cluster, new RegExp(`^${name} has restarted 3 times in the last \\d+ s\\.`, 'm'));
 });
 
+it.for([['cluster kill node3', 'cluster start node3'], ['cluster restart node3'], ['node rejoin node3']])(
+  'raft status does not count the restarts from raft %s',
+  async (commands) => {
+    await using cluster = await TestCluster.up(3, STEADY_LEADER);
+    for (let restarts = 0; restarts < 4; restarts++) await cluster.do(...commands);
+
+    expect((await cluster.run('status')).stdout).not.toContain('has restarted');
+  },
+);
+
 it('raft status names two followers that do not reach each other, and promises nothing that needs them to', async () => {
   await using cluster = await TestCluster.up(3);
   const leader = (await cluster.leader()).name;

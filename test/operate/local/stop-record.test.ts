@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parseStopReason } from '../../../src/lib/text/legacy-messages.ts';
-import { readStopCause, recordStop } from '../../../src/operate/local/stop-record.ts';
+import { readRequestedStopTimes, readStopCause, recordStop } from '../../../src/operate/local/stop-record.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 function createNode(output: string) {
@@ -47,4 +47,17 @@ it('does not hide an error during the shutdown', async () => {
   await recordStop(node, 'stopped', 'raft cluster stop');
 
   expect(readFileSync(node.outputPath, 'utf8')).toBe('Error: The disk is full.\n');
+});
+
+it('lists each stop that a command or a removal caused, once', async () => {
+  const node = createNode(`2026-12-24T08:01:00.000Z info raft chaos: node1 was killed by SIGKILL
+2026-12-24T08:02:00.000Z info stopping: SIGTERM
+2026-12-24T08:02:00.100Z info node1 has stopped
+2026-12-24T08:03:00.000Z info To add it again: raft node rejoin --data-dir node1
+2026-12-24T08:03:00.100Z info node1 has stopped
+`);
+
+  await recordStop(node, 'stopped', 'raft config');
+
+  expect(await readRequestedStopTimes(node)).toEqual(['2026-12-24T08:01Z', '2026-12-24T08:03Z'].map(Date.parse));
 });

@@ -16,21 +16,27 @@ const STABLE_AFTER_INTERVALS = 2;
 
 interface RestartingNode {
   readonly node: ObservedNode;
-  /** The number of restarts in the last `withinMs`. */
+  /** The number of restarts in the last `withinMs` that no command caused. */
   readonly count: number;
   readonly withinMs: number;
 }
 
 /** Lists the nodes that are in a restart loop, judging by the restarts that their peers have seen. */
-export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
+export function listRestartingNodes({ nodes, requestedStops }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
     // Take the highest count, because a peer knows only of the restarts since its own start.
-    const { count, withinMs, lastMs } =
-      collectRestartsSeenByPeers(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
+    const {
+      count,
+      withinMs,
+      lastMs,
+      atMs = 0,
+    } = collectRestartsSeenByPeers(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
     const stableAfterMs = Math.min(STABLE_AFTER_MS, (STABLE_AFTER_INTERVALS * withinMs) / count);
     // `lastMs` is the time since the last restart.
-    return count < RESTARTS_MIN || lastMs > stableAfterMs ? [] : [{ node, count, withinMs }];
+    const isCountedByPeer = (stopMs: number) => stopMs >= atMs - withinMs && stopMs <= atMs - lastMs;
+    const crashes = count - (requestedStops.get(node.id ?? '') ?? []).filter(isCountedByPeer).length;
+    return crashes < RESTARTS_MIN || lastMs > stableAfterMs ? [] : [{ node, count: crashes, withinMs }];
   });
 }
 
@@ -39,9 +45,15 @@ function mayBeRestarting({ state }: ObservedNode): boolean {
   return state === 'running' || state === 'starting' || state === 'stopped';
 }
 
-function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
-  const peers = nodes.flatMap(({ report }) => report?.stats.peers ?? []);
-  return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
+/** `atMs` is the time of the peer's report, from which the other times count back. */
+function collectRestartsSeenByPeers(
+  { id }: ObservedNode,
+  nodes: readonly ObservedNode[],
+): readonly (Restarts & { readonly atMs: number })[] {
+  return nodes.flatMap(({ report }) => {
+    const restarts = report?.stats.peers.find((peer) => peer.id === id)?.restarts;
+    return report && restarts ? [{ ...restarts, atMs: report.stats.atMs }] : [];
+  });
 }
 
 // These are two rules so that `diagnose.ts` can rank a node that is down higher than one that is up.

@@ -6,10 +6,14 @@ import { nodeId } from '../../../../src/raft/model/brands.ts';
 import type { PeerStats, Restarts } from '../../../../src/raft/stats.ts';
 import { threeNodes } from '../reports.ts';
 
+const NOW_MS = 1_800_000_000_000;
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 /** The cluster when node 1 has seen these restarts of node 3, which is up or down at this moment. */
-function observed(restarts: Restarts, { isUp = true, lastError = '', stopCause = '' } = {}) {
+function observed(
+  restarts: Restarts,
+  { isUp = true, lastError = '', stopCause = '', stopsAgoMs = [] as number[] } = {},
+) {
   const peer: PeerStats = {
     id: nodeId('3'),
     lastContactMs: 5,
@@ -19,7 +23,7 @@ function observed(restarts: Restarts, { isUp = true, lastError = '', stopCause =
     restarts,
   };
   const answers = threeNodes({
-    1: { stats: { peers: [peer] } },
+    1: { stats: { peers: [peer], atMs: NOW_MS } },
     3: isUp ? { stats: { uptimeMs: restarts.lastMs ?? 0 } } : null,
   }).map((answer) =>
     stopCause && answer.response.type === 'stopped'
@@ -27,7 +31,8 @@ function observed(restarts: Restarts, { isUp = true, lastError = '', stopCause =
       : answer,
   );
   const lastErrors = new Map(lastError === '' ? [] : [['3', lastError]]);
-  return buildObservation(answers, { knownNodes: KNOWN, lastErrors }, 0);
+  const requestedStops = new Map([['3', stopsAgoMs.map((agoMs) => NOW_MS - agoMs)]]);
+  return buildObservation(answers, { knownNodes: KNOWN, lastErrors, requestedStops }, 0);
 }
 
 function problems(...args: Parameters<typeof observed>) {
@@ -61,6 +66,18 @@ describe('a node that restarts again and again', () => {
         message: 'node3 is down. It has restarted 5 times in the last 18 s.',
         suggestions: ['raft cluster logs node3', 'raft cluster start node3'],
       },
+    ]);
+  });
+
+  it('is not blamed for the restarts that commands caused', () => {
+    const stopsAgoMs = [17_000, 9_000, 3_000];
+    expect(problems(loop, { stopsAgoMs })).toEqual([]);
+    expect(buildOverview(observed(loop, { stopsAgoMs }), { isLocal: true }).toleratedFailures).toBe(1);
+  });
+
+  it('is still blamed for its crashes, whatever commands did before, between or after them', () => {
+    expect(problems(loop, { stopsAgoMs: [60_000, 19_000, 17_000, 9_000, 1_000] })).toMatchObject([
+      { message: 'node3 has restarted 3 times in the last 18 s.' },
     ]);
   });
 
