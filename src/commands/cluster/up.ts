@@ -34,6 +34,7 @@ import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } fro
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../operate/local/prepare.ts';
 import { computeStartTimeoutMs, type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { hasExitedAfterRemoval } from '../../operate/local/stop-record.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
@@ -229,10 +230,13 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
   /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
+      // The leader alone is not enough: there may be none just now, or the node may have been added again.
+      const hasLoggedRemoval = await hasExitedAfterRemoval(node);
       // Only a node with data (`established`) counts as removed, and `node` may have been read before it had any.
       const establishedNode = { ...node, established: true };
       const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
-      if (row?.removed === true) return this.note(`${node.name} was removed from the cluster, and has stopped.`);
+      if (hasLoggedRemoval || row?.removed)
+        return this.note(`${node.name} was removed from the cluster, and has stopped.`);
     }
     if (this.#stopController.signal.aborted) return;
     this.note(`${node.name} ${describeExit(exit)}. Start it again: raft cluster start ${node.name}`);
