@@ -123,9 +123,14 @@ function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement 
   return { leader, notFollowing: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined) };
 }
 
-/** Waits until every newly launched node responds, with or without a leader. */
-export async function waitForResponses(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
+/** Waits until every newly launched node responds, with or without a leader. `onPoll` can throw to give up early. */
+export async function waitForResponses(
+  cluster: Cluster,
+  children: readonly LaunchedNode[],
+  onPoll?: () => Promise<void>,
+): Promise<void> {
   const check = async (running: readonly LaunchedNode[]) => {
+    await onPoll?.();
     const statuses = await fetchChildStatuses(running);
     if (statuses.some(({ status, certificateError }) => status === undefined && certificateError === undefined))
       return undefined;
