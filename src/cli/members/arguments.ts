@@ -9,6 +9,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
+import { isValidNewName } from '../../operate/local/node-list.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { splitNodeNames } from '../node/arguments.ts';
@@ -30,6 +31,19 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
   if (repeated === undefined) return;
   throw createUsageError(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
     'List each member once. To see the current members: raft config get',
+  ]);
+}
+
+/** Throws `usage` if the arguments name nodes that a local cluster lacks, with the command that creates them. */
+export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknown[], areLearners: boolean): void {
+  if (!view.isLocal) return;
+  const isMissing = (text: string) => isValidNewName(text) && !findNode([...view.known, ...view.remembered], text);
+  const names = [...new Set(splitMemberArguments(view, argv).filter(isMissing))];
+  if (names.length === 0) return;
+  const command = names.map((name) => `raft cluster add ${name}${areLearners ? ' --learner' : ''}`).join(' && ');
+  throw createUsageError(`The cluster has no node named ${names.join(' or ')}. Nothing was changed.`, [
+    `To create and add ${names.length === 1 ? 'it' : 'them'}: ${command}`,
+    `For a node that is already running, give its address: ${names[0]}=${getDefaultScheme(view.credentials)}://HOST:PORT`,
   ]);
 }
 
@@ -58,12 +72,12 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   throw createUsageError(`No node named "${nameOrId}" answers at ${url}.`, [`Give only its address, or ID=${url}`]);
 }
 
-/** Queries the node at `url` for its id. If it is down, looks up `url` among the last reported members. */
+/** Queries the node at `url` for its id. If it is down, looks up `url` among the known nodes. */
 async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress['id']> {
   try {
     return (await fetchNodeIdentity(url, view.credentials)).id;
   } catch (error) {
-    const member = view.membersSource?.members.find((each) => each.url === url);
+    const member = [...(view.membersSource?.members ?? []), ...view.known].find((each) => each.url === url);
     const isDown = error instanceof RaftError && error.code === 'unreachable';
     if (!isDown || member === undefined) throw error;
     return nodeId(member.id);

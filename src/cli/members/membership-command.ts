@@ -16,6 +16,7 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
+import { createLocalSubmitter } from '../../operate/local/returning-nodes.ts';
 import { getQuorumSize, type PeerAddress } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
@@ -85,19 +86,18 @@ export abstract class MembershipCommand extends BaseCommand {
     dependsOnCurrentMembers = true,
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
+    const targetCluster = await findCluster(flags);
     const request = {
-      targetCluster: await findCluster(flags),
+      targetCluster,
       plan,
+      submit: targetCluster.localCluster && createLocalSubmitter(targetCluster.localCluster, this.note),
       dependsOnCurrentMembers,
       isDryRun: this.#isDryRun,
       expect: flags.expect,
       isForced: flags.force,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
-    const withProgress: ProgressRunner = this.#isDryRun
-      ? (_client, _view, runChange) => runChange()
-      : this.withProgress;
-    const change = await changeMembers(request, withProgress);
+    const change = await changeMembers(request, this.withProgress);
     const { index, isChanged, members } = change;
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);

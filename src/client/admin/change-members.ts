@@ -4,6 +4,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { logIndex } from '../../raft/model/brands.ts';
+import type { MembershipRequest, MembershipResult } from '../../raft/service.ts';
 import { createClient } from '../client.ts';
 import type { RaftClient } from '../client-types.ts';
 import type { Membership } from '../protocol/membership-plan.ts';
@@ -20,9 +21,17 @@ import {
 /** Computes the desired members from the current ones. */
 export type MembershipPlanner = (view: ClusterView, leader: NodeStatus) => Promise<Membership>;
 
+/** Prepares the nodes for a planned change, and calls `send` to pass it to the leader. */
+export type ChangeSubmitter = (
+  request: MembershipRequest,
+  view: ClusterView,
+  send: (request: MembershipRequest) => Promise<MembershipResult>,
+) => Promise<MembershipResult>;
+
 export interface ChangeMembersOptions {
   readonly targetCluster: ClusterEndpoints;
   readonly plan: MembershipPlanner;
+  readonly submit?: ChangeSubmitter | undefined;
   /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
   readonly dependsOnCurrentMembers: boolean;
   /** The log index that the current configuration must have for the change to apply (compare-and-swap). */
@@ -85,8 +94,12 @@ async function attemptChange(
   const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
   const client = createClient({ ...toClientOptions(view), timeoutMs });
+  const send = (change: MembershipRequest) => {
+    const run = () => client.changeConfiguration(change, { timeoutMs });
+    return change.isDryRun ? run() : withProgress(client, view, run);
+  };
   try {
-    const { index } = await withProgress(client, view, () => client.changeConfiguration(request, { timeoutMs }));
+    const { index } = await (options.submit?.(request, view, send) ?? send(request));
     return { index, isChanged: true, members, view };
   } catch (thrown) {
     const error = addNodeNamesToError(toRaftError(thrown), view, members);
@@ -109,13 +122,17 @@ export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership
     .map(({ id }) => getNodeNameOrId(view, id));
 }
 
+/** Whether at least half of the desired voters are members that the leader cannot reach. */
+export function lacksLiveMajority(view: ClusterView, members: Membership): boolean {
+  return 2 * listUnresponsiveVoters(view, members).length >= members.voters.length;
+}
+
 /** Rewrites a `quorum-at-risk` error to show node names, because the leader reports only ids. */
 function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membership): RaftError {
   const unresponsive = listUnresponsiveVoters(view, members);
   // If too few voters are unresponsive to explain the error, keep the leader's message: the cause may be a voter that
   // holds a stop reservation (`raft node may-stop`).
-  const lacksLiveMajority = 2 * unresponsive.length >= members.voters.length;
-  if (error.code !== 'quorum-at-risk' || !lacksLiveMajority) return error;
+  if (error.code !== 'quorum-at-risk' || !lacksLiveMajority(view, members)) return error;
   const newVotersText = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,

@@ -51,6 +51,8 @@ export interface ClusterView {
   readonly known: readonly KnownNode[];
   /** The nodes without a name in `known`, with the name that their peers remember. Not fetched if `waitMs` is 0. */
   readonly remembered: readonly KnownNode[];
+  /** Whether the nodes were found through the directory of a local cluster. */
+  readonly isLocal?: boolean;
   /** The credentials for further requests; undefined without TLS. */
   readonly credentials?: Credentials | undefined;
 }
@@ -67,6 +69,7 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
     const view: ClusterView = {
       ...buildClusterView(reports.map(toStatusResponse), targetCluster.localCluster?.nodes ?? []),
       rejectionError: rejection?.error,
+      isLocal: targetCluster.localCluster !== undefined,
       credentials: targetCluster.credentials,
     };
     const isFinal = view.leader !== undefined || rejection?.isFinal === true;

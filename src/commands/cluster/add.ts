@@ -47,6 +47,7 @@ in another terminal, it shows their output and stops them with the others.`;
     const options = {
       name: args.name,
       joins: memberKind,
+      onOldDataMoved: (path: string) => this.note(`The data of the removed ${args.name} is now in ${path}.`),
       withProgress,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     } as const;

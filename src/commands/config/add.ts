@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
-import { resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
+import { rejectMissingLocalNodes, resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { getStableMembership, planAddOrUpdateMember } from '../../client/protocol/membership-plan.ts';
@@ -13,7 +13,8 @@ export class ConfigAdd extends MembershipCommand {
   static override description =
     prose`Start the nodes first, with raft node run --join URL --standby. A new node becomes a voter once it has caught
 up with the log. If it cannot catch up, the membership does not change. Adding an existing member updates its address.
-For a local cluster, raft cluster add creates, starts and adds nodes in one step.`;
+For a local cluster, raft cluster add creates, starts and adds nodes in one step, and this command restarts a node that
+was removed.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> http://127.0.0.1:7605',
@@ -24,7 +25,7 @@ For a local cluster, raft cluster add creates, starts and adds nodes in one step
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('One or more nodes, each as URL, NAME=URL or ID=URL.'),
+    member: requiredArgument('One or more nodes, each as URL, NAME=URL, ID=URL or the name of a local node.'),
   };
 
   static override flags = {
@@ -35,6 +36,7 @@ For a local cluster, raft cluster add creates, starts and adds nodes in one step
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigAdd);
     await this.changeMembers(flags, async (clusterView, leader) => {
+      rejectMissingLocalNodes(clusterView, argv, flags.learner);
       let membership = getStableMembership(leader);
       for (const memberArgument of splitMemberArguments(clusterView, argv)) {
         const member = await resolveMemberAddress(clusterView, memberArgument);

@@ -1,7 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
-import { rejectDuplicateMembers, resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
+import {
+  rejectDuplicateMembers,
+  rejectMissingLocalNodes,
+  resolveMemberAddress,
+  splitMemberArguments,
+} from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
@@ -10,7 +15,8 @@ export class ConfigSet extends MembershipCommand {
 
   static override description =
     prose`Members that you leave out are removed. New voters catch up with the log before they vote. The cluster stays
-available during the change. If the change fails, the voters stay as they were.`;
+available during the change. If the change fails, the voters stay as they were. In a local cluster, a removed node
+that you list is started again.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 node2 http://127.0.0.1:7605',
@@ -42,6 +48,8 @@ available during the change. If the change fails, the voters stay as they were.`
         splitMemberArguments(clusterView, memberArguments).map((text) => resolveMemberAddress(clusterView, text)),
       );
     const plan = async (clusterView: ClusterView) => {
+      rejectMissingLocalNodes(clusterView, argv, /* areLearners */ false);
+      rejectMissingLocalNodes(clusterView, flags.learner ?? [], /* areLearners */ true);
       const members = {
         voters: await resolveMembers(clusterView, argv),
         learners: await resolveMembers(clusterView, flags.learner ?? []),

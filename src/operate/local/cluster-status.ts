@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { formatDirFlagIfNeeded } from './names.ts';
 import { findNodeProcess, type NodeState } from './node-process.ts';
@@ -39,12 +40,15 @@ export async function readLocalClusterStatus(
   return { dir: cluster.dir, nodes: rows.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
 }
 
-/** Returns a notice that the named nodes were removed, and the command that drops them from the cluster directory. */
+/** Returns a notice that the named nodes were removed, and the commands that undo or complete the removal. */
 export function renderRemovedNodes(names: readonly string[], dir: string): readonly string[] {
   if (names.length === 0) return [];
+  const pronoun = names.length === 1 ? 'it' : 'them';
+  const args = `${names.join(' ')}${formatDirFlagIfNeeded(dir)}`;
   return [
     `${names.join(', ')} ${names.length === 1 ? 'was' : 'were'} removed from the cluster.`,
-    `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # also removes them from the cluster directory`,
+    `To add ${pronoun} again: raft config add ${args}`,
+    `To remove ${pronoun} from the cluster directory too: raft cluster remove ${args}`,
   ];
 }
 
@@ -64,8 +68,10 @@ async function findRemovedNodeIds(stopped: readonly ClusterNode[], cluster: Clus
     (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
   );
   if (leader === undefined) return [];
-  // A node that has never had data (is not `established`) is still being added, and was not removed.
-  return stopped
-    .filter(({ id, established }) => established && !leader.members.some((member) => member.id === id))
-    .map(({ id }) => id);
+  return stopped.filter((node) => isRemovedNode(node, leader)).map(({ id }) => id);
+}
+
+/** A node that has never had data (is not `established`) is still being added, and was not removed. */
+export function isRemovedNode({ id, established }: ClusterNode, leader: NodeStatus): boolean {
+  return established && !leader.members.some((member) => member.id === id);
 }

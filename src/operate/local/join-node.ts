@@ -6,6 +6,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { isRemovedNode } from './cluster-status.ts';
 import { type LaunchedNode, launchNodes } from './launch.ts';
 import { addToClusterFile, type NewNode, removeFromClusterFile } from './node-list.ts';
 import { getRotatedOutputPath } from './output.ts';
@@ -26,7 +27,13 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
  * error with which the cluster rejected the node.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
-  requireLeader(await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS));
+  const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS));
+  const { name, joins } = options;
+  if (cluster.nodes.some((node) => node.name === name && isRemovedNode(node, leader))) {
+    throw new RaftError('usage', `${name} already exists, but was removed from the cluster.`, {
+      suggestions: [`To add it again: raft config add ${name}${joins === 'learner' ? ' --learner' : ''}`],
+    });
+  }
   const { cluster: updatedCluster, node } = await addToClusterFile(cluster, options);
   try {
     await startAndJoin(updatedCluster, node, options);

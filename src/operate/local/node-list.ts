@@ -1,6 +1,7 @@
 // Adds nodes to `cluster.json` and removes them. The Raft membership is changed elsewhere.
 
-import { readdir } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readdir, rename } from 'node:fs/promises';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -8,6 +9,7 @@ import { editCluster, generateNodeId } from './cluster-file.ts';
 import { type Cluster, type ClusterNode, getNodePaths, isNodeName } from './cluster-format.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
+import { getRotatedOutputPath } from './output.ts';
 import { getNodePort } from './prepare.ts';
 
 export interface NewNode {
@@ -15,20 +17,24 @@ export interface NewNode {
   readonly name: string | undefined;
   /** The role in which the node joins the cluster. */
   readonly joins: 'voter' | 'learner';
+  /** Called with the new path of a removed node's data, if that node had the same name. */
+  readonly onOldDataMoved?: (path: string) => void;
 }
 
 /**
  * Adds a node to `cluster.json`, with a new id and an unused name, port and data directory. Throws `usage` if the
- * name is invalid or taken or the cluster is full, and `cannot-create` if files with that name exist.
+ * name is invalid or taken or the cluster is full, and `cannot-create` if unrelated files with that name exist.
  */
 export async function addToClusterFile(
   cluster: Cluster,
-  { name, joins }: NewNode,
+  { name, joins, onOldDataMoved }: NewNode,
 ): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode }> {
   const id = generateNodeId();
   const updated = await editCluster(cluster, async (current) => {
     if (current.nodes.length >= MEMBERS_MAX)
       throw new RaftError('usage', `A cluster can have at most ${MEMBERS_MAX} members.`);
+    const oldDataDir = await renameRemovedNodeFiles(current, name);
+    if (oldDataDir !== undefined) onOldDataMoved?.(oldDataDir);
     const usedNames = await listUsedNames(current);
     const chosenName = name ?? chooseNextName(usedNames);
     assertNameUsable(current, chosenName, usedNames);
@@ -50,6 +56,18 @@ export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]):
   });
 }
 
+/** Frees the name of a removed node by renaming its files. Returns the new path of its data, if it left any. */
+async function renameRemovedNodeFiles({ dir, nodes, removed }: Cluster, name?: string): Promise<string | undefined> {
+  const old = removed.findLast((node) => node.name === name);
+  if (old === undefined || nodes.some((node) => node.name === name)) return undefined;
+  const [from, to] = [getNodePaths(dir, old.name), getNodePaths(dir, `${old.name}-removed-${old.id}`)];
+  const move = async (source: string, target: string) => existsSync(source) && (await rename(source, target));
+  await move(from.dataDir, to.dataDir);
+  await move(from.outputPath, to.outputPath);
+  await move(getRotatedOutputPath(from.outputPath), getRotatedOutputPath(to.outputPath));
+  return existsSync(to.dataDir) ? to.dataDir : undefined;
+}
+
 /** Includes the names of leftover files of removed nodes. A node's output files are `NAME.out` and `NAME.out.old`. */
 async function listUsedNames({ dir, nodes }: Cluster): Promise<readonly string[]> {
   const fileNames = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
@@ -61,9 +79,13 @@ function chooseNextName(names: readonly string[]): string {
   return `node${Math.max(0, ...numbers) + 1}`;
 }
 
-function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly string[]): void {
+export function isValidNewName(name: string): boolean {
   // A number would be mistaken for an id, and `NAME.log` for a node's log.
-  if (!isNodeName(name) || /^[\d.]+$/.test(name) || name.endsWith('.log')) {
+  return isNodeName(name) && !/^[\d.]+$/.test(name) && !name.endsWith('.log');
+}
+
+function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly string[]): void {
+  if (!isValidNewName(name)) {
     throw new RaftError('usage', `"${name}" is not a valid node name.`, {
       suggestions: ['Use letters, digits, "-", "_" and ".", such as node6.'],
     });
@@ -75,7 +97,7 @@ function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly st
   }
   if (!usedNames.includes(name)) return;
   throw new RaftError('cannot-create', `${cluster.dir} already contains ${name}.`, {
-    suggestions: ['Choose another name. These may be the files of a removed node.'],
+    suggestions: ['Choose another name, or use the next free one: raft cluster add'],
   });
 }
 

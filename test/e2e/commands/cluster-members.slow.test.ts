@@ -43,8 +43,10 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   await cluster.do('cluster remove node3');
 
   expect(named).toMatchObject({ code: 78, stdout: '' });
-  expect(named.stderr).toMatch(/^Error: node3 was removed from the cluster\.\n {2}raft cluster remove node3 /);
-  const advice = `raft cluster remove node3 reader --dir ${cluster.dir}   # also removes them from the cluster directory\n`;
+  expect(named.stderr).toMatch(
+    /^Error: node3 was removed from the cluster\.\n {2}To add it again: raft config add node3 /,
+  );
+  const advice = `raft cluster remove node3 reader --dir ${cluster.dir}\n`;
   expect(start).toMatchObject({ code: 0, stdout: expect.stringContaining(advice) });
   expect(pause).toMatchObject({
     code: 69,
