@@ -1,6 +1,6 @@
 /**
  * Records a real cluster through a crash, a pause and a partition, and saves a screenshot of the recording's page for
- * the README. Needs `chromium` on the PATH.
+ * the operations guide. Needs `chromium` on the PATH.
  *
  *   npm run build && npx tsx scripts/recording-picture.ts
  */

@@ -10,11 +10,17 @@ const TIMEOUT_MS = 30_000;
 
 describe('the README', () => {
   it('opens with the lines that install and run the program, and the line that runs the tests', () => {
-    const lines = blocksOf(README).slice(0, 2);
-    expect(lines).toEqual([
-      { language: 'sh', text: 'npm install --global .\nraft cluster up -n 5\n' },
-      { language: 'sh', text: 'npm ci && npm test\n' },
+    const firstScreen = blocksOf(README.slice(0, README.indexOf('!['))).map(({ text }) => text);
+    expect(firstScreen).toEqual([
+      expect.stringMatching(/^npm install --global \.\nraft cluster up -n 5.*raft command.*raft config set.*raft top/s),
+      'raft log inspect node1.log\n',
+      'npm ci && npm test\n',
     ]);
+  });
+
+  it('has no line after a command that keeps the terminal, which would swallow it', () => {
+    for (const { text } of blocksOf(README))
+      expect(text).not.toMatch(/^raft (top|log inspect|node run|cluster up(?!.*--detach)).*\n./m);
   });
 
   it('has the package installed from nowhere, as long as it is not published', () => {

@@ -92,6 +92,15 @@ export class PtyTerminal {
     );
   }
 
+  /** The cells of the screen, row by row, with their colours. */
+  get cells(): readonly (readonly xterm.IBufferCell[])[] {
+    const { buffer, rows, cols } = this.#terminal;
+    return Array.from({ length: rows }, (_, row) => {
+      const line = buffer.active.getLine(buffer.active.baseY + row);
+      return Array.from({ length: cols }, (_, column) => line?.getCell(column) ?? buffer.active.getNullCell());
+    });
+  }
+
   get text(): string {
     return this.lines.join('\n');
   }

@@ -1,0 +1,112 @@
+/**
+ * Captures `raft top` and `raft log inspect` on a real cluster, for the README. Needs `chromium` on the PATH, and
+ * the DejaVu fonts.
+ *
+ *   npm run build && npx tsx scripts/screen-pictures.ts
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import type { IBufferCell } from '@xterm/headless';
+import { execa } from 'execa';
+import { chromium } from 'playwright-core';
+import { createDirectory } from '../bench/cleanup.ts';
+import { raft, raftArguments } from '../bench/raft.ts';
+import { createClient } from '../src/index.ts';
+import { PtyTerminal } from '../test/support/pty-terminal.ts';
+
+const IMAGES = join(import.meta.dirname, '../docs/images');
+const SCREEN = { columns: 120, rows: 32, env: { COLORTERM: 'truecolor', LANG: 'C.UTF-8' } };
+const [BACKGROUND, FOREGROUND] = ['#11151c', '#c9d1d9'];
+const WRITERS = 8;
+const STEP_MS = 20_000;
+
+await saveScreenshots({ inspector: await withNewCluster(captureInspector), top: await withNewCluster(captureTop) });
+
+/** Uses the default directory, so that the screens suggest commands without `--dir`. */
+async function withNewCluster(use: (servers: readonly string[]) => Promise<string>): Promise<string> {
+  process.chdir(createDirectory());
+  const { nodes } = JSON.parse(raft('cluster', 'up', '-n', '5', '--base-port', '0', '--detach', '--json'));
+  const stop = () => raft('cluster', 'down');
+  // After an error or Ctrl-C, this must run before the exit handler that removes the directory.
+  process.prependOnceListener('exit', stop);
+  const html = await use(nodes.map(({ url }: { readonly url: string }) => url));
+  process.off('exit', stop);
+  stop();
+  return html;
+}
+
+/** Shows a short log in which one byte is overwritten. */
+async function captureInspector(): Promise<string> {
+  for (const command of ['put color blue', 'put size large', 'put user/1 ada']) raft('command', command);
+  raft('config', 'set', 'node1', 'node2', 'node3');
+  for (const command of ['put color green', 'delete size', 'put user/2 grace']) raft('command', command);
+  raft('config', 'set', 'node1', 'node2', 'node3', 'node4', 'node5');
+  raft('cluster', 'stop', 'node1');
+  const segment = 'raft-data/node1/log/00000000000000000001.log';
+  writeFileSync(segment, readFileSync(segment, 'latin1').replace('green', 'greeX'), 'latin1');
+  return await capture(['log', 'inspect', 'node1.log'], (terminal) =>
+    terminal.shows((text) => text.includes('checksum') && !text.includes('indexing')),
+  );
+}
+
+/** Shows the cluster under write load, after its leader was killed. */
+async function captureTop(servers: readonly string[]): Promise<string> {
+  using client = createClient({ servers });
+  const leader = JSON.parse(raft('leader', 'show', '--json')).name;
+  let isDone = false;
+  const writers = Array.from({ length: WRITERS }, async (_, writer) => {
+    while (!isDone) await Promise.all([client.put(`key/${writer}`, 'value'), setTimeout(20)]);
+  });
+  const html = await capture(['top'], async () => {
+    await setTimeout(2 * STEP_MS);
+    await execa(process.execPath, raftArguments('cluster', 'kill', leader));
+    await setTimeout(STEP_MS);
+  });
+  isDone = true;
+  await Promise.all(writers);
+  return html;
+}
+
+/** Runs a command on a terminal, and returns its screen as HTML once `prepare` has resolved. */
+async function capture(args: readonly string[], prepare: (terminal: PtyTerminal) => Promise<unknown>): Promise<string> {
+  const terminal = new PtyTerminal(args, SCREEN);
+  try {
+    await prepare(terminal);
+    await terminal.shows(/quit/);
+    return terminal.cells.map((row) => row.map(renderCell).join('')).join('');
+  } finally {
+    terminal.close();
+  }
+}
+
+function renderCell(cell: IBufferCell): string {
+  const colours = [
+    cell.isFgDefault() ? FOREGROUND : formatColour(cell.getFgColor(), cell.isFgRGB()),
+    cell.isBgDefault() ? BACKGROUND : formatColour(cell.getBgColor(), cell.isBgRGB()),
+  ];
+  const [text, background] = cell.isInverse() ? colours.toReversed() : colours;
+  const style = `color:${text};background:${background};font-weight:${cell.isBold() ? 'bold' : 'normal'}`;
+  return `<span style="${style}">&#${cell.getCode() || 32};</span>`;
+}
+
+/** Formats an RGB value, or one of the colours 16 to 255 of xterm's palette: a 6x6x6 cube, then 24 greys. */
+function formatColour(colour: number, isRgb: boolean): string {
+  if (isRgb) return `#${colour.toString(16).padStart(6, '0')}`;
+  const channels = [36, 6, 1].map((weight) =>
+    colour >= 232 ? 8 + 10 * (colour - 232) : [0, 95, 135, 175, 215, 255][Math.floor((colour - 16) / weight) % 6],
+  );
+  return `rgb(${channels.join()})`;
+}
+
+async function saveScreenshots(screens: Readonly<Record<string, string>>): Promise<void> {
+  const { stdout: executablePath } = await execa('which', ['chromium']);
+  await using browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-lcd-text'] });
+  const page = await browser.newPage();
+  const style = `display:inline-grid;grid:auto-flow 24px/repeat(${SCREEN.columns},12px);padding:16px;
+    background:${BACKGROUND};font:20px/24px 'DejaVu Sans Mono'`;
+  for (const [name, html] of Object.entries(screens)) {
+    await page.setContent(`<main style="${style}">${html}</main>`);
+    await page.locator('main').screenshot({ path: join(IMAGES, `${name}.png`) });
+  }
+}
