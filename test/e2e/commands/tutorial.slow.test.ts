@@ -5,6 +5,8 @@ import { expect, it, vi } from 'vitest';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
+const TUTORIAL = readDocument('docs/tutorial.md');
+
 /** A command of the tutorial, with the output that the tutorial shows for it, if any. */
 interface Step {
   readonly line: string;
@@ -47,8 +49,8 @@ async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Reco
     all: true,
     reject: false,
   });
-  const [, documented = '0'] = /# exit code (\d+)/.exec(line) ?? [];
-  expect(exitCode, `${line}\n${all}`).toBe(Number(documented));
+  const [, documented = '0'] = TUTORIAL.split(`\`${line}\` then exits with code `);
+  expect(exitCode, `${line}\n${all}`).toBe(Number.parseInt(documented, 10));
   if (output === undefined) return;
   // A busy machine may have more to report.
   expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
@@ -62,7 +64,7 @@ it('docs/tutorial.md works as it is typed', async () => {
     await Promise.all([mkdir(bin), mkdir(cwd)]);
     await symlink(join(ROOT, 'bin/run.js'), join(bin, 'raft'));
     const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory.path };
-    const steps = stepsOf(readDocument('docs/tutorial.md'));
+    const steps = stepsOf(TUTORIAL);
     expect(steps.length).toBeGreaterThan(10);
     for (const step of steps) {
       // Ask again, as a reader would: on a busy machine, a healthy node may be too slow for one `raft status`.
