@@ -134,7 +134,12 @@ function estimateDowntimeMs(
     return returnedAtMs < startedAtMs - CLOCK_TOLERANCE_MS ? [] : [returnedAtMs - lastAwayMs];
   });
   const downtimeMs = startedAtMs - Math.max(...lastHeardTimesMs);
-  return Number.isFinite(downtimeMs) && downtimeMs > 0 ? downtimeMs : undefined;
+  if (!Number.isFinite(downtimeMs) || downtimeMs <= 0) return undefined;
+  // A node that went silent because it was removed had no outage.
+  const silentAtMs = startedAtMs - Math.max(0, downtimeMs - CLOCK_TOLERANCE_MS);
+  const members = listConfigurations(nodes).findLast(({ atMs }) => atMs <= silentAtMs);
+  const wasRemoved = members !== undefined && [...members.voters, ...members.learners].every((each) => each !== id);
+  return wasRemoved ? undefined : downtimeMs;
 }
 
 /** A node without a leader becomes pre-candidate repeatedly, and only the first time is listed. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
-import { nodeId, term } from '../../../src/raft/model/brands.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -157,4 +157,18 @@ it('tells how long a node was away before it started, and then had no leader', (
   expect(startedWith(4_500)).toMatchObject({ type: 'started', awayMs: 9_500, leaderlessMs: 1_000 });
   // Nobody has heard the new process yet: what they know is about the one before.
   expect(startedWith(60_000)).not.toHaveProperty('awayMs');
+
+  const startedAfterRemoval = (agoMs: number) => {
+    const members = { voters: ['1', '2'].map(nodeId), oldVoters: null, learners: [] };
+    const removal = { atMs: atMs - agoMs, type: 'configuration', index: logIndex(4), ...members } as const;
+    const overview = overviewOf({
+      1: startSeen(4_500, 10_000),
+      2: { stats: { events: [removal] } },
+      3: { stats: { events } },
+    });
+    return overview.events.find(({ type }) => type === 'started');
+  };
+  // A removal is not an outage, unless the node was already down.
+  expect(startedAfterRemoval(15_000)).not.toHaveProperty('awayMs');
+  expect(startedAfterRemoval(8_000)).toHaveProperty('awayMs');
 });
