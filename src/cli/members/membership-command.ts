@@ -7,7 +7,7 @@ import {
   type MembershipPlanner,
   type ProgressRunner,
 } from '../../client/admin/change-members.ts';
-import { type ClusterView, findNodeName, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
+import { type ClusterView, fetchClusterView, findNodeName, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
@@ -16,7 +16,9 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
+import { pollUntil } from '../../operate/local/poll-until.ts';
 import { createLocalSubmitter } from '../../operate/local/returning-nodes.ts';
+import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { getQuorumSize, type PeerAddress } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
@@ -43,6 +45,7 @@ export const membershipChangeFlags = {
 
 const POLL_MS = 150;
 const STATUS_TIMEOUT_MS = 500;
+const SUCCESSOR_WAIT_MS = 30_000;
 
 export abstract class MembershipCommand extends BaseCommand {
   #isDryRun = false;
@@ -98,6 +101,7 @@ export abstract class MembershipCommand extends BaseCommand {
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
     const change = await changeMembers(request, this.withProgress);
+    if (targetCluster.localCluster && !this.#isDryRun) await waitForSuccessor(targetCluster, change, request.timeoutMs);
     const { index, isChanged, members } = change;
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
@@ -112,6 +116,23 @@ export abstract class MembershipCommand extends BaseCommand {
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
     this.printResult(json, () => escapeMultilineIfTty(describeResult({ ...change, view })));
   }
+}
+
+/**
+ * If the leader is no longer a voter, waits until its successor has committed the change. Until then, which takes
+ * seconds on slow disks, the next change would be refused. Never rejects, because this change has succeeded.
+ */
+async function waitForSuccessor(
+  cluster: TargetCluster,
+  { index, members, view }: MembershipChangeResult,
+  timeoutMs: number,
+): Promise<void> {
+  if (members.voters.some(({ id }) => id === view.leader?.id)) return;
+  const hasTakenOver = async () => {
+    const { leader } = await fetchClusterView(cluster, /* waitMs */ 0);
+    return (leader && leader.id !== view.leader?.id && leader.commitIndex >= index) || undefined;
+  };
+  await pollUntil(hasTakenOver, Math.min(timeoutMs, SUCCESSOR_WAIT_MS), POLL_MS).catch(() => {});
 }
 
 function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: number, aliveCount: number): string {

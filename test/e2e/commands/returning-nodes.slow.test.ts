@@ -1,6 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { setLinkFaults } from '../../../src/operate/local/link-faults.ts';
 import { eventually, pressControlC, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { type Ended, raft } from './runner.ts';
 
@@ -34,7 +35,7 @@ async function followAdvice(cluster: TestCluster, command: string, code: number)
   }
 }
 
-it('config set goes from five nodes to three and straight back, with TLS, even without the leader', async () => {
+it('config set goes from five nodes to three and back, later or at once, with TLS, removing the leader', async () => {
   await using cluster = await TestCluster.create(undefined, STEADY_LEADER);
   await cluster.do('cluster up -n 5 --tls --base-port 0 --detach', 'kv put color blue');
   const identityFile = join(cluster.dir, 'node5/node.json');
@@ -43,6 +44,7 @@ it('config set goes from five nodes to three and straight back, with TLS, even w
   for (let round = 0; round < 3; round++) {
     await cluster.run('leader', 'transfer', 'node5');
     await change(cluster, 'config set node1 node2 node3');
+    if (round === 0) await eventually('the removed nodes have exited', async () => (await cluster.pids()).length === 3);
     await change(cluster, `config set ${FIVE}`);
   }
 
@@ -51,6 +53,18 @@ it('config set goes from five nodes to three and straight back, with TLS, even w
   expect(await readFile(identityFile, 'utf8')).toBe(identity);
   await cluster.do('cluster kill node1 node2');
   expect(await cluster.get('color')).toBe('blue');
+});
+
+it('a change that removes the leader returns only once its successor can accept the next one', async () => {
+  await using cluster = await TestCluster.up(3, STEADY_LEADER);
+  const leader = await cluster.leader();
+  const others = ['node1', 'node2', 'node3'].filter((name) => name !== leader.name);
+  await setLinkFaults(await cluster.read(), { cuts: [], delayMs: 300 });
+
+  await change(cluster, `config set ${others.join(' ')}`);
+
+  const statuses = await Promise.all(others.map((name) => cluster.status(name)));
+  expect(statuses.some((status) => status?.configuration.phase === 'stable' && status.term > leader.term)).toBe(true);
 });
 
 it('a dry run or a refused change does not start a removed node, which then counts toward the majority', async () => {
@@ -106,10 +120,10 @@ it('a foreground cluster gets its nodes back, even if one exits again before the
   const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', '0');
   await up.line(/^Ctrl-C stops/);
   await change(cluster, 'config set node1', {});
-  for (const name of ['node2', 'node3']) await up.line(new RegExp(`^${name} was removed from the cluster`));
+  await eventually('the removed nodes have exited', async () => (await cluster.pids()).length === 1);
   const waitForNode2 = `
     import { readFileSync } from 'node:fs';
-    const countExits = () => readFileSync(${JSON.stringify(join(cluster.dir, 'node2.out'))}, 'utf8').match(/has stopped/g).length;
+    const countExits = () => readFileSync(${JSON.stringify(join(cluster.dir, 'node2.out'))}, 'utf8').match(/has stopped/g)?.length;
     while (process.argv.includes('--name=node3') && countExits() < 2) await new Promise((resolve) => setTimeout(resolve, 50));`;
 
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(waitForNode2)}` };
@@ -117,7 +131,8 @@ it('a foreground cluster gets its nodes back, even if one exits again before the
 
   expect(await listMembers(cluster)).toBe('node1 node2 node3');
   pressControlC(up);
-  expect(await up.ended).toMatchObject({ code: 0 });
+  const { code, stderr } = await up.ended;
+  expect([code, stderr.match(/was removed from the cluster/g)?.length], stderr).toEqual([0, 2]);
   expect(await cluster.pids()).toEqual([]);
 });
 
