@@ -58,7 +58,7 @@ export class StopReservations {
 
   /** Implements `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
-    const { core, clock, requireLevel } = this.#deps;
+    const { core, clock, requireLevel, waitUntilApplied } = this.#deps;
     if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
@@ -70,9 +70,8 @@ export class StopReservations {
     const isReady = (id: NodeId) => this.#isCaughtUp(id, lastIndex, nextRequestId);
     const ids = [request.id, ...getVoterIds(core.configuration)];
     await pollUntil(clock, () => ids.every(isReady), core.options.electionTimeoutMsMax);
-    // A slow disk needs one sync for its current write, and one for the next.
-    const writingIds = ids.filter((id) => hasRecentContact(core, id) && !isReady(id));
-    await pollUntil(clock, () => writingIds.every(isReady), estimateSyncsMs(core, ids, 2));
+    if (core.role === 'leader') await waitUntilApplied(lastIndex, options);
+    await this.#waitForDisks(() => ids.every((id) => isReady(id) || !hasRecentContact(core, id)));
     const result = this.#decisionQueue.then(() => this.#grantIfSafe(request, isReady, options));
     this.#decisionQueue = result.catch(() => {});
     return await result;
@@ -117,7 +116,9 @@ export class StopReservations {
       throw createRejectionError('not-leader', getLeaderHint(core));
     const reservations = this.#listReservations();
     const reserved = reservations.map(({ id }) => id);
-    const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
+    let reservationIndex = 0;
+    const isWorking = (id: NodeId) => isReady(id) && this.#isCaughtUp(id, reservationIndex);
+    const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isWorking(id);
     const isReservedAlready = reserved.includes(request.id) && request.isShared !== true;
     // A running membership change ignores reservations made after its start, so check its target configuration too.
     const keepsQuorum = () =>
@@ -138,11 +139,21 @@ export class StopReservations {
         this.#proposedNodeId = undefined;
       });
       this.#recordNewSightings();
+      // Storing the reservation itself proves that the remaining disks work, even if they were idle.
+      reservationIndex = index;
+      await this.#waitForDisks(keepsQuorum);
       // Check again: a membership change may have been queued for the core in the meantime.
       if (keepsQuorum()) return { index, reserved: [], unready: [] };
       await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
-    return { index: null, reserved, unready: [...getVoterIds(core.configuration)].filter((id) => !isReady(id)) };
+    return { index: null, reserved, unready: [...getVoterIds(core.configuration)].filter((id) => !isWorking(id)) };
+  }
+
+  /** Polls for an election timeout, and for as long as the voters need to finish their current write and the next. */
+  #waitForDisks(isDone: () => boolean): Promise<void> {
+    const { core, clock } = this.#deps;
+    const syncsMs = estimateSyncsMs(core, getVoterIds(core.configuration), 2);
+    return pollUntil(clock, isDone, core.options.electionTimeoutMsMax + syncsMs);
   }
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {

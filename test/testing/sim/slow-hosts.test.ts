@@ -169,6 +169,14 @@ describe('disks that stay slow', () => {
     expect(serverOf(leader).status()).toMatchObject({ role: 'leader', term });
   });
 
+  it('a stop is refused if it depends on a hung disk that had nothing to write', async () => {
+    const { cluster, leader, followers } = await startCluster();
+    const hung = requirePresent(followers[0], 'follower');
+    await pass(cluster, 5_000);
+    hung.isDiskHung = true;
+    expect(await outcomeOf(cluster, reserveStop(leader, leader))).toMatchObject({ index: null, unready: [hung.id] });
+  });
+
   it('a change may depend on slow disks, and so may a stop', async () => {
     const { cluster, leader, followers } = await startCluster({ size: 5, log: { limits: {} } });
     for (const node of followers.slice(2)) node.syncMs = 600;
