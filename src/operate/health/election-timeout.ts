@@ -34,7 +34,7 @@ export function suggestElectionTimeout(timeoutMs: number | undefined): readonly 
   return [
     {
       localClusterArgs: `cluster down && raft cluster up --detach ${flag}`,
-      fallbackText: `If their hosts or network stay this slow, start all nodes with ${flag}, one at a time.`,
+      fallbackText: `If their hosts stay this slow, start all nodes with ${flag}, one at a time.`,
     },
   ];
 }

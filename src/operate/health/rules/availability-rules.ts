@@ -263,9 +263,11 @@ export function findFrequentElections(observation: Observation): readonly Findin
   if (leaderChanges === 0) return [];
   const message = `The leader changed ${leaderChanges} times in the last minute.`;
   const currentMs = Math.max(...observation.nodes.filter(isRunning).map(getElectionTimeoutMs));
-  // Without a measured delay, all that is known is that one exceeded the maximum timeout.
-  const timeoutMs = findBetterElectionTimeoutMs(observation) ?? proposeElectionTimeoutMs(2 * currentMs);
-  return [{ code: 'frequent-elections', nodes: [], message, suggestions: suggestElectionTimeout(timeoutMs) }];
+  const measuredMs = findBetterElectionTimeoutMs(observation);
+  // Without a measured delay, the leaders may just as well have been killed.
+  const guess = `If their network or hosts are slow, start the nodes with --election-timeout-ms ${proposeElectionTimeoutMs(2 * currentMs)}.`;
+  const suggestions = measuredMs === undefined ? [guess] : suggestElectionTimeout(measuredMs);
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions }];
 }
 
 /**
