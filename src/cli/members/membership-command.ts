@@ -98,6 +98,7 @@ export abstract class MembershipCommand extends BaseCommand {
       isDryRun: this.#isDryRun,
       expect: flags.expect,
       isForced: flags.force,
+      leaderWaitMs: flags.timeout,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
     const change = await changeMembers(request, this.withProgress);

@@ -31,6 +31,8 @@ export type ChangeSubmitter = (
 export interface ChangeMembersOptions {
   readonly targetCluster: ClusterEndpoints;
   readonly plan: MembershipPlanner;
+  /** How long to wait for a leader. Default: `CLIENT_TIMEOUT_MS`, so that a lost quorum is reported soon. */
+  readonly leaderWaitMs?: number | undefined;
   readonly submit?: ChangeSubmitter | undefined;
   /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
   readonly dependsOnCurrentMembers: boolean;
@@ -85,7 +87,7 @@ async function attemptChange(
   withProgress: ProgressRunner,
 ): Promise<MembershipChangeResult> {
   const { targetCluster, plan, dependsOnCurrentMembers, expect, isForced, isDryRun = false, timeoutMs } = options;
-  const view = await fetchClusterView(targetCluster, Math.min(timeoutMs, CLIENT_TIMEOUT_MS));
+  const view = await fetchClusterView(targetCluster, Math.min(timeoutMs, options.leaderWaitMs ?? CLIENT_TIMEOUT_MS));
   const leader = requireLeader(view);
   const members = await plan(view, leader);
   const expectedConfigIndex = expect ?? (dependsOnCurrentMembers ? leader.configuration.index : undefined);

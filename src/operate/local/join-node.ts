@@ -10,10 +10,8 @@ import { isRemovedNode } from './cluster-status.ts';
 import { type LaunchedNode, launchNodes } from './launch.ts';
 import { addToClusterFile, type NewNode, removeFromClusterFile } from './node-list.ts';
 import { getRotatedOutputPath } from './output.ts';
-import { waitForJoin } from './readiness.ts';
+import { computeLeaderWaitMs, waitForJoin } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
-
-const LEADER_WAIT_MS = 5_000;
 
 /** `joins` is the role to wait for: voter or learner. */
 interface JoinOptions extends Pick<NewNode, 'joins'> {
@@ -27,7 +25,7 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
  * error with which the cluster rejected the node.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
-  const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS));
+  const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), computeLeaderWaitMs(cluster)));
   const { name, joins } = options;
   if (cluster.nodes.some((node) => node.name === name && isRemovedNode(node, leader))) {
     throw new RaftError('usage', `${name} already exists, but was removed from the cluster.`, {
@@ -72,7 +70,7 @@ async function waitForMembership(
 /** Deletes the node only if it certainly did not become a member. Returns the error to report. */
 async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
-  const { leader } = await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS);
+  const { leader } = await fetchClusterView(toTargetCluster(cluster), computeLeaderWaitMs(cluster));
   const isKnownNonMember = leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
   if (!isKnownNonMember || code === 'outcome-unknown') {
     const suggestions = [

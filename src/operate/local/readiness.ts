@@ -5,6 +5,7 @@ import { fetchServerReports } from '../../client/fetch-statuses.ts';
 import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -31,6 +32,8 @@ interface LeaderWaitOptions {
 const START_ELECTION_TIMEOUTS = 50;
 const START_TIMEOUT_MS_MIN = 30_000;
 
+const FAILOVER_ELECTION_TIMEOUTS = 6;
+
 /** The time before the first sentence about a wait, and at least between two. */
 const WAIT_NOTE_INTERVAL_MS = 3_000;
 
@@ -41,6 +44,11 @@ export interface ReadyCluster {
   readonly leader: NodeStatus;
   /** Nodes that are running, but do not follow the leader. */
   readonly notFollowing: readonly ClusterNode[];
+}
+
+/** Returns how long a command waits for a running cluster to replace its leader. */
+export function computeLeaderWaitMs({ electionTimeoutMs = 0 }: Cluster): number {
+  return Math.max(CLIENT_TIMEOUT_MS, FAILOVER_ELECTION_TIMEOUTS * electionTimeoutMs);
 }
 
 export function computeStartTimeoutMs({ electionTimeoutMs = 0 }: Cluster): number {

@@ -75,7 +75,7 @@ async function restartNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Pr
   }
   const children = await launchNodes(cluster, nodes, 'detached');
   try {
-    await waitForResponses(children, () => rejectDamagedNodes(nodes));
+    await waitForResponses(cluster, children, () => rejectDamagedNodes(nodes));
   } catch (error) {
     await stopChildren(children);
     throw error;

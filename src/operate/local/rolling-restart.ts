@@ -1,13 +1,13 @@
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { releaseStopPermit, requestStopPermit, type StopPermit, type StopPermitOptions } from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStoppedNodes } from './node-actions.ts';
 import { pollUntil } from './poll-until.ts';
+import { computeLeaderWaitMs } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 
 /** With fewer voters, stopping any one of them loses the quorum. */
@@ -32,7 +32,7 @@ export async function* runRollingRestart(
   timeoutMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
-  const clusterView = await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS);
+  const clusterView = await fetchClusterView(toTargetCluster(cluster), computeLeaderWaitMs(cluster));
   const { id: leaderId, members } = requireLeader(clusterView);
   // `part` is a member's voting rights.
   const voters = members.filter(({ part }) => part !== 'learner');
