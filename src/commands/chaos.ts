@@ -10,6 +10,7 @@ import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-repo
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
+import { requireSignals } from '../lib/sys/platform/signals.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import type { Cluster } from '../operate/local/cluster-format.ts';
@@ -68,6 +69,7 @@ commands instead, which change its state permanently, and is checked against a r
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
+    requireSignals('To pause nodes, raft chaos');
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
     const workload = await createMachineWorkload(cluster, flags.machine);
     if (workload !== undefined && flags['lock-clients'])

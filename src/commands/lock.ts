@@ -15,6 +15,7 @@ import type { Lock, LockOptions } from '../client/coordination/types.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { formatLocalTime } from '../lib/sys/format-time.ts';
+import { requireSignals } from '../lib/sys/platform/signals.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
@@ -89,6 +90,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
         'raft lock --list   # shows the locks',
       ]);
     const options = { slots: flags.slots, ttlMs: flags.ttl, owner: flags.owner, waitMs: flags.try ? 0 : flags.wait };
+    requireSignals('To stop its command, raft lock');
     rejectAlteredBytes();
     const intervalMs = flags['at-most-every'];
     const extraEnv = await buildClusterEnvironment(flags);

@@ -1,6 +1,7 @@
 // Starts and signals the node processes of a local cluster.
 
 import { RaftError } from '../../lib/errors.ts';
+import { requireSignals } from '../../lib/sys/platform/signals.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
@@ -66,6 +67,7 @@ export async function signalNodes(
   signal: keyof typeof STATE_AFTER_SIGNAL,
   command = 'raft cluster kill',
 ): Promise<LocalClusterStatus> {
+  if (signal !== 'SIGKILL') requireSignals('Pausing or resuming a node');
   const cluster = await requireCluster(dir);
   const nodes = selectNodes(cluster, names);
   for (const node of nodes) {

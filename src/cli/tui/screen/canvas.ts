@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { renderToString } from 'ink';
 import type { ReactElement } from 'react';
+import { hasSignals } from '../../../lib/sys/platform/signals.ts';
 import { FullScreen, getTerminalSize } from './full-screen.ts';
 
 /** Lays out an element with Ink, a terminal UI library, and returns the rows of the screen. */
@@ -21,6 +22,7 @@ export class Canvas {
 
   /** Restores the terminal and suspends the process, as Ctrl-Z does. Returns when the process is resumed. */
   suspend(): void {
+    if (!hasSignals()) return;
     this.#screen.leave();
     // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
