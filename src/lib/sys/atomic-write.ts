@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { rmSync, type Stats } from 'node:fs';
-import { link, lstat, open, rename, rm, stat } from 'node:fs/promises';
+import { link, lstat, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getSystemErrorCode } from '../fs-errors.ts';
 import { inheritDirectoryOwner, trySetOwner } from './owner.ts';
+import { fsyncDirectory, renameWhenFree } from './platform/files.ts';
 
 export interface AtomicWriteOptions {
   /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
@@ -34,7 +35,7 @@ export async function writeFileAtomic(
   try {
     await writeAndSync(temporaryPath, chunks, { existing: existingStats, mode });
     await beforeRename?.(temporaryPath);
-    if (overwrite) await rename(temporaryPath, path);
+    if (overwrite) await renameWhenFree(temporaryPath, path);
     else await linkWithoutReplacing(temporaryPath, (await choosePath?.(temporaryPath)) ?? path);
   } finally {
     process.off('exit', removeTemporaryFile);
@@ -71,7 +72,7 @@ async function linkWithoutReplacing(temporaryPath: string, path: string): Promis
     if (!NO_HARD_LINK_CODES.has(getSystemErrorCode(error))) throw error;
     // No hard links: claim the name with an empty file, so that the rename cannot replace another file.
     await (await open(path, 'wx')).close();
-    await rename(temporaryPath, path).catch(async (cause: unknown) => {
+    await renameWhenFree(temporaryPath, path).catch(async (cause: unknown) => {
       await rm(path);
       throw cause;
     });
@@ -85,12 +86,7 @@ export function createExistsError(path: string): Error {
 /** Fsyncs a directory if possible, so that files created, renamed or removed in it are durable. */
 export async function syncDirectory(path: string): Promise<void> {
   try {
-    const directory = await open(path, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await fsyncDirectory(path);
   } catch (error) {
     if (!SYNC_UNSUPPORTED_CODES.has(getSystemErrorCode(error))) throw error;
   }

@@ -54,7 +54,7 @@ export async function makeDirectory(path: string): Promise<void> {
 /**
  * Creates a directory and its missing parents. Returns the topmost one created, or undefined if the directory
  * existed. Avoids Node's recursive `mkdir`, which never returns if the kernel reports ENOENT although the parent
- * exists, as under /proc.
+ * exists, as on a virtual file system.
  */
 export async function makeDirectories(path: string): Promise<string | undefined> {
   try {

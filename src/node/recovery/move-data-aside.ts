@@ -1,6 +1,7 @@
-import { readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory } from '../../lib/sys/owner.ts';
+import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE, OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
@@ -41,7 +42,7 @@ export async function moveDataAside(
     const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
     // Move `node.json` first and the log last. A crash then leaves a log without `node.json`, which counts as damage.
     for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
-      await rename(join(directory, name), join(oldDataDir, name));
+      await renameWhenFree(join(directory, name), join(oldDataDir, name));
     // Delete the oldest copies, so that repeated damage does not fill the disk.
     for (const dirNumber of oldDirNumbers)
       if (dirNumber <= lastNumber + 1 - OLD_DATA_DIRS_MAX)

@@ -2,7 +2,7 @@
 // entries as frames (their on-disk records in a log).
 
 import { createReadStream, existsSync } from 'node:fs';
-import { readFile, rename } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
@@ -12,6 +12,7 @@ import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { createReadError, createWriteError, getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
+import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
@@ -110,7 +111,7 @@ export async function writeBackupSnapshot(
       const path = getBackupSnapshotPath(dir, info.index);
       // The write never replaces an existing file, so move a damaged file of the same name aside.
       if (existsSync(path) && (await verifySnapshotFile(path))?.index !== info.index)
-        await rename(path, `${path}.damaged`);
+        await renameWhenFree(path, `${path}.damaged`);
       return path;
     },
   });

@@ -1,6 +1,7 @@
-import { rename, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { syncDirectory } from '../../lib/sys/atomic-write.ts';
+import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import {
   type BackupListing,
@@ -143,6 +144,6 @@ async function readSnapshotTime({ dir }: BackupListing, snapshot: BackupSnapshot
 async function moveStartMarker({ dir, startMarkers }: BackupListing, index: number): Promise<void> {
   const [marker, path] = [startMarkers.at(-1), getStartMarkerPath(dir, index)];
   if (marker === undefined) return await writeMarker(path);
-  if (marker.index < index) await rename(marker.path, path).catch(() => writeMarker(path));
+  if (marker.index < index) await renameWhenFree(marker.path, path).catch(() => writeMarker(path));
   await syncDirectory(dir);
 }

@@ -69,7 +69,7 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
     await makeDirectories(cluster.dir);
     await writeFileAtomic(join(cluster.dir, CLUSTER_FILE), [encodeClusterFile(cluster)]);
   } catch (cause) {
-    if (existsSync(join(cluster.dir, CLUSTER_FILE)))
+    if (getSystemErrorCode(cause) === 'EEXIST' && existsSync(join(cluster.dir, CLUSTER_FILE)))
       throw new RaftError('already-running', `Another command has just created a cluster in ${cluster.dir}.`, {
         suggestions: ['raft cluster status   # shows its nodes'],
       });

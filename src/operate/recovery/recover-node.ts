@@ -1,7 +1,8 @@
-import { readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
+import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
@@ -26,9 +27,9 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
     startup: startupSettings && { ...startupSettings, join: undefined },
   });
   for (const name of (await readdir(stagingDir)).filter((each) => each !== NODE_FILE))
-    await rename(join(stagingDir, name), join(directory, name));
+    await renameWhenFree(join(stagingDir, name), join(directory, name));
   // Move `node.json` last: if the move is interrupted, the missing file keeps the node from starting.
-  await rename(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
+  await renameWhenFree(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
   await rm(stagingDir, { recursive: true });
   return oldDataDir;
 }

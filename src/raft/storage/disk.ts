@@ -2,7 +2,7 @@
  * The file system interface of the storage layer. Paths are relative to the node's data directory and use `/`. A
  * change is durable only after the matching sync: `fdatasync` for file content, `fsyncDir` for created, renamed or
  * removed names. Errors are `RaftError`s (`disk-full`, `not-permitted`, `disk-failed`, or `damaged` for an unreadable
- * sector) and are never retried here.
+ * sector). A failed read, write or sync is never retried here.
  */
 export interface Disk {
   /**

@@ -1,13 +1,15 @@
 // The exclusive lock on a data directory, which keeps two processes from running on the same data.
 
 import { createHash, randomBytes } from 'node:crypto';
-import { link, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { link, open, readdir, readFile, stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { DATA_LOCK_HEARTBEAT_MS, DATA_LOCK_RECHECK_MS, DATA_LOCK_STALE_MS } from '../../lib/limits.ts';
 import { precreateFileIfRoot } from '../../lib/sys/owner.ts';
+import { renameWhenFree, retryWhileInUse } from '../../lib/sys/platform/files.ts';
+import { hasSignals } from '../../lib/sys/platform/signals.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ProcessTable } from '../ports.ts';
 import { createDiskError } from './disk-error.ts';
@@ -142,7 +144,7 @@ export class HeldLock {
     try {
       await precreateFileIfRoot(temporaryPath);
       await writeFile(temporaryPath, serializeLock(this.#content));
-      await rename(temporaryPath, this.#path);
+      await renameWhenFree(temporaryPath, this.#path);
     } catch (error) {
       throw createDiskError('write', this.#path, error);
     }
@@ -212,7 +214,7 @@ async function takeOverStaleLock(context: LockContext, newLockPath: string): Pro
   if (!(await claimStaleLock(staleLock, context, newLockPath))) return false;
   // Check the lock again: another process may have taken over and deleted its claim before this claim was made.
   if ((await readIfExists(lockPath))?.equals(staleLock) !== true) return false;
-  await rename(newLockPath, lockPath);
+  await renameWhenFree(newLockPath, lockPath);
   return true;
 }
 
@@ -255,7 +257,7 @@ async function throwIfHolderAlive(path: string, bytes: Buffer, context: LockCont
     `Node ${holder.id} is already running on ${directory}${address}, ${locationPhrase}.`,
     {
       suggestions: [
-        isVisibleProcess ? `kill ${holder.pid}   # stops it cleanly` : 'Stop it there first.',
+        isVisibleProcess ? `kill ${holder.pid}   # stops it${hasSignals() ? ' cleanly' : ''}` : 'Stop it there first.',
         'Or use another data directory.',
       ],
     },
@@ -310,7 +312,7 @@ function isLockContent(value: unknown): value is LockContent {
 /** Returns false if `linkPath` exists, or if the process that won the lock has deleted `existingPath`. */
 async function tryLink(existingPath: string, linkPath: string): Promise<boolean> {
   try {
-    await link(existingPath, linkPath);
+    await retryWhileInUse(() => link(existingPath, linkPath));
     return true;
   } catch (error) {
     if (getSystemErrorCode(error) === 'EEXIST' || getSystemErrorCode(error) === 'ENOENT') return false;
@@ -320,7 +322,7 @@ async function tryLink(existingPath: string, linkPath: string): Promise<boolean>
 
 async function readIfExists(path: string): Promise<Buffer | undefined> {
   try {
-    return await readFile(path);
+    return await retryWhileInUse(() => readFile(path));
   } catch (error) {
     if (getSystemErrorCode(error) === 'ENOENT') return undefined;
     throw createDiskError('read', path, error);
@@ -329,5 +331,5 @@ async function readIfExists(path: string): Promise<Buffer | undefined> {
 
 /** Ignores errors: a leftover file does no harm, and is deleted when the lock is next acquired. */
 async function tryUnlink(path: string): Promise<void> {
-  await unlink(path).catch(() => {});
+  await retryWhileInUse(() => unlink(path)).catch(() => {});
 }

@@ -1,9 +1,11 @@
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { makeDirectories, needsOwnerChange, precreateFileIfRoot } from '../../lib/sys/owner.ts';
+import { fsyncDirectory, getDurableWriteFlags, retryWhileInUse } from '../../lib/sys/platform/files.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { createDiskError } from './disk-error.ts';
 import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
@@ -36,20 +38,20 @@ export class NodeDisk implements Disk {
     const flags = access | (options.create ? fs.constants.O_CREAT : 0);
     if (options.create && this.#hasOtherOwner) await precreateFileIfRoot(absolutePath);
     const open = (): Promise<number> =>
-      callFs<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));
+      callFsWhenFree<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));
     const fd = options.create ? await open() : await ignoreMissing(open);
     return fd === undefined ? undefined : new NodeDiskFile(fd, absolutePath);
   }
 
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
-    const absolutePath = this.#resolvePath(from);
-    await callFsVoid('rename', absolutePath, (done) => fs.rename(absolutePath, this.#resolvePath(to), done));
+    const [absolutePath, target] = [this.#resolvePath(from), this.#resolvePath(to)];
+    await callFsWhenFree<void>('rename', absolutePath, (done) => fs.rename(absolutePath, target, done));
   }
 
   async unlink(path: string): Promise<void> {
     const absolutePath = this.#resolvePath(path);
-    await callFsVoid('remove', absolutePath, (done) => fs.unlink(absolutePath, done));
+    await callFsWhenFree<void>('remove', absolutePath, (done) => fs.unlink(absolutePath, done));
   }
 
   async list(directory: string): Promise<readonly string[]> {
@@ -116,9 +118,13 @@ class NodeDiskFile implements DiskFile {
     await this.#write(this.#fd, position, bytes);
   }
 
-  /** Uses one `O_DSYNC` write: a separate sync would cost another thread-pool job and turn of the event loop. */
+  /** Prefers one `O_DSYNC` write: a separate sync would cost another thread-pool job and turn of the event loop. */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
-    const flags = fs.constants.O_WRONLY | fs.constants.O_DSYNC;
+    const flags = getDurableWriteFlags();
+    if (flags === undefined) {
+      await this.pwrite(position, bytes);
+      return await this.fdatasync();
+    }
     this.#durableFd ??= await this.#callFsTracked<number>('open', (done) => fs.open(this.#path, flags, done));
     await this.#write(this.#durableFd, position, bytes);
   }
@@ -197,6 +203,11 @@ function callFsVoid(verb: string, path: string, invoke: (done: fs.NoParamCallbac
   return callFs<void>(verb, path, (done) => invoke((error) => done(error)));
 }
 
+/** Like `callFs`, for a call that can fail while another process has the file open. */
+function callFsWhenFree<T>(verb: string, path: string, invoke: (done: Callback<T>) => void): Promise<T> {
+  return retryWhileInUse(promisify(invoke)).catch((error) => Promise.reject(createDiskError(verb, path, error)));
+}
+
 async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined> {
   try {
     return await action();
@@ -224,10 +235,9 @@ async function syncParents(absolutePath: string, topmostCreated: string): Promis
 }
 
 async function syncDirectory(absolutePath: string): Promise<void> {
-  const fd = await callFs<number>('open the directory', absolutePath, (done) => fs.open(absolutePath, 'r', done));
   try {
-    await callFsVoid('sync the directory', absolutePath, (done) => fs.fsync(fd, done));
-  } finally {
-    await callFsVoid('close the directory', absolutePath, (done) => fs.close(fd, done));
+    await fsyncDirectory(absolutePath);
+  } catch (error) {
+    throw createDiskError('sync the directory', absolutePath, error);
   }
 }
