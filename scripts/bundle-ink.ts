@@ -6,21 +6,21 @@ import type { Plugin } from 'esbuild';
 
 const PATCHES: readonly (readonly [file: RegExp, before: string | RegExp, after: string])[] = [
   // The views need only `renderToString`. Ink's own terminal handling and its hooks bring a dozen packages.
-  [/\/ink\/build\/index\.js$/, /^export .* from '\.\/(render\.js|hooks\/.*)';$/gm, ''],
+  [/[\\/]ink[\\/]build[\\/]index\.js$/, /^export .* from '\.\/(render\.js|hooks\/.*)';$/gm, ''],
   [
-    /\/ink\/build\/renderer\.js$/,
+    /[\\/]ink[\\/]build[\\/]renderer\.js$/,
     "import Output from './output.js';",
     `import { Output } from ${JSON.stringify(join(import.meta.dirname, 'ink-output.ts'))};`,
   ],
   // Yoga would decode its WebAssembly with `fetch`, which first loads Node's whole HTTP client.
   [
-    /\/yoga-wasm-base64-esm\.js$/,
+    /[\\/]yoga-wasm-base64-esm\.js$/,
     /H="data:application\/octet-stream;base64,([^"]+)";/,
     'H="yoga.wasm";w=Buffer.from("$1","base64");',
   ],
   // The first `Intl.Segmenter` of a process loads Unicode tables, which most screens never need.
   [
-    /\/slice-ansi\/tokenize-ansi\.js$/,
+    /[\\/]slice-ansi[\\/]tokenize-ansi\.js$/,
     /const GRAPHEME_SEGMENTER = (new Intl\.Segmenter\(.*\));/,
     'let graphemes; const GRAPHEME_SEGMENTER = { segment: (text) => (graphemes ??= $1).segment(text) };',
   ],
@@ -43,7 +43,7 @@ export const fasterInk: Plugin = {
         return { contents };
       });
     onResolve({ filter: /^string-width$/ }, ({ path, importer }) =>
-      /\/node_modules\/(ink|cli-truncate)\//.test(importer) ? { path, namespace: 'faster-ink' } : undefined,
+      /[\\/]node_modules[\\/](ink|cli-truncate)[\\/]/.test(importer) ? { path, namespace: 'faster-ink' } : undefined,
     );
     onLoad({ filter: /./, namespace: 'faster-ink' }, () => ({
       contents: STRING_WIDTH,

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, posix, relative } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
+import { toSlashPath } from '../src/lib/sys/platform/files.ts';
 import { fasterInk } from './bundle-ink.ts';
 import { mergeChunks } from './merge-chunks.ts';
 
@@ -8,6 +9,8 @@ export const ROOT = join(import.meta.dirname, '..');
 
 /** The entry points whose chunks are merged. Most other commands need nearly the same code as one of these. */
 const ANCHORS = [
+  // This one runs before oclif is loaded, so they must not share a chunk.
+  'cli/io/standard-streams',
   'cli/main',
   ...['status', 'top', 'kv/get', 'node/run', 'cluster/logs', 'log/inspect', 'log/verify'].map((id) => `commands/${id}`),
 ];
@@ -59,7 +62,7 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
   });
   const files = new Map(
     outputFiles.map(({ path, text }) => {
-      const code = dropRedundantImports(text, relative(ROOT, path), metafile);
+      const code = dropRedundantImports(text, toSlashPath(relative(ROOT, path)), metafile);
       return [path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code];
     }),
   );
@@ -82,7 +85,7 @@ function dropRedundantImports(code: string, path: string, { outputs }: Metafile)
     (outputs[file]?.imports ?? []).filter(({ kind }) => kind === 'import-statement').map((each) => each.path);
   const indirect = new Set(listImports(path).flatMap(listImports));
   return code.replace(/^import "(\.[^"]+)";\n/gm, (statement, target) =>
-    indirect.has(join(dirname(path), target)) ? '' : statement,
+    indirect.has(posix.join(dirname(path), target)) ? '' : statement,
   );
 }
 
@@ -93,7 +96,7 @@ function dropRedundantImports(code: string, path: string, { outputs }: Metafile)
 const fileCompletion: Plugin = {
   name: 'file-completion',
   setup({ onLoad }) {
-    onLoad({ filter: /plugin-autocomplete\/lib\/autocomplete\/bash-spaces\.js$/ }, ({ path }) => {
+    onLoad({ filter: /plugin-autocomplete[\\/]lib[\\/]autocomplete[\\/]bash-spaces\.js$/ }, ({ path }) => {
       const [before, after, ...more] = readFileSync(path, 'utf8').split('\ncomplete -F ');
       if (after === undefined || more.length > 0) throw new Error(`${path} has changed: see fileCompletion`);
       return { contents: `${before}\ncomplete -o bashdefault -o default -F ${after}` };
@@ -105,7 +108,7 @@ const fileCompletion: Plugin = {
 const plainSorting: Plugin = {
   name: 'plain-sorting',
   setup({ onLoad }) {
-    onLoad({ filter: /@oclif\/core\/lib\/config\/plugin\.js$/ }, ({ path }) => {
+    onLoad({ filter: /@oclif[\\/]core[\\/]lib[\\/]config[\\/]plugin\.js$/ }, ({ path }) => {
       const original = readFileSync(path, 'utf8');
       const contents = original.replace('a.id.localeCompare(b.id)', '(a.id < b.id ? -1 : 1)');
       if (contents === original) throw new Error(`${path} has changed: see plainSorting`);

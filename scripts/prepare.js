@@ -25,14 +25,20 @@ if (isTemporary && isGlobal === 'true') replaceLink();
  * the directory that it deletes in the end.
  */
 function replaceLink() {
-  const installed = join(prefix, 'lib/node_modules/raft-toolkit');
+  const installed = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules/raft-toolkit');
   if (!lstatSync(installed, { throwIfNoEntry: false })?.isSymbolicLink()) return;
   if (realpathSync(installed) !== realpathSync(ROOT)) return;
   rmSync(installed);
   mkdirSync(installed);
 }
 
+/** On Windows, `npm` is a batch file, which only a shell can start. Other package managers also set `npm_execpath`. */
 function npm(...args) {
-  const { status } = spawnSync('npm', args, { cwd: ROOT, stdio: 'inherit' });
+  const script = process.env.npm_execpath;
+  const options = { cwd: ROOT, stdio: 'inherit' };
+  const { status, error } = script?.endsWith('npm-cli.js')
+    ? spawnSync(process.execPath, [script, ...args], options)
+    : spawnSync(['npm', ...args].join(' '), { ...options, shell: true });
+  if (error !== undefined) throw error;
   if (status !== 0) process.exit(status ?? 1);
 }
