@@ -1,21 +1,12 @@
 // Reads commands and values from standard input: all at once, or line by line. A command here is the payload of one
 // log entry, which is limited to `COMMAND_BYTES_MAX`.
 
-import {
-  closeSync,
-  createReadStream,
-  existsSync,
-  fstatSync,
-  openSync,
-  ReadStream,
-  readFileSync,
-  readlinkSync,
-  readSync,
-} from 'node:fs';
+import { closeSync, createReadStream, fstatSync, openSync, ReadStream, readlinkSync, readSync } from 'node:fs';
 import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
+import { findDescriptorPath, isPartlyRead, isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
@@ -57,7 +48,7 @@ async function readWithinCommandLimit(stream: AsyncIterable<Uint8Array>, sourceN
 }
 
 export function isInputPiped(): boolean {
-  return fstatSync(0).isFIFO();
+  return isPipe(fstatSync(0));
 }
 
 /**
@@ -66,7 +57,7 @@ export function isInputPiped(): boolean {
  */
 export function peekAtInput(): string {
   try {
-    if (!fstatSync(0).isFile() || isInputPartlyRead()) return '';
+    if (!fstatSync(0).isFile() || isPartlyRead(0)) return '';
     const buffer = new Uint8Array(COMMAND_BYTES_MAX);
     const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
     return new TextDecoder(detectEncoding(head)).decode(head);
@@ -74,12 +65,6 @@ export function peekAtInput(): string {
     // Standard input is open for writing only, as under `nohup`.
     return '';
   }
-}
-
-/** Whether the file on standard input has been read from. Only Linux exposes the position; elsewhere this is false. */
-function isInputPartlyRead(): boolean {
-  const fdInfoPath = '/proc/self/fdinfo/0';
-  return existsSync(fdInfoPath) && !/^pos:\s*0$/m.test(readFileSync(fdInfoPath, 'latin1'));
 }
 
 /** How much of a file is buffered before its first line is yielded. */
@@ -118,13 +103,14 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
 /** Returns a shell command that prints the input in UTF-8 from line `firstLine`. An unknown path shows as FILE. */
 export function suggestTailCommand(firstLine: number): string {
   try {
-    const path = isFileStream(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
+    const link = isFileStream(process.stdin) ? findDescriptorPath(0) : undefined;
+    const path = link && readlinkSync(link);
     const encoding = path === undefined ? 'utf-8' : detectEncoding(readFileHead(path));
     const file = path === undefined ? 'FILE' : quoteShellArg(path);
     if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${firstLine}`;
     return `tail -n +${firstLine} ${file}`;
   } catch {
-    // This operating system does not expose the path of the file.
+    // The file was deleted, or this user may not open it.
     return `tail -n +${firstLine} FILE`;
   }
 }

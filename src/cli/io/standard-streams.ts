@@ -1,9 +1,10 @@
 // Node.js makes a standard stream non-blocking as soon as anything looks at it. All processes that inherited the pipe
 // share that mode, and most programs then fail with EAGAIN if the other end is slow. These streams leave the mode alone.
 
-import { closeSync, constants, existsSync, fstatSync, openSync, readFileSync, readlinkSync, writeSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readlinkSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Readable, Writable } from 'node:stream';
+import { findDescriptorPath, hasSharedBlockingMode, isNonBlocking } from '../../lib/sys/platform/descriptors.ts';
 
 const RETRY_MS_MAX = 50;
 
@@ -12,7 +13,7 @@ export function replaceSharedStreams(): void {
   for (const [fd, name] of (['stdin', 'stdout', 'stderr'] as const).entries()) {
     const stats = fstatSync(fd);
     const openShared = Object.getOwnPropertyDescriptor(process, name)?.get;
-    if (process.platform === 'win32' || openShared === undefined || !(stats.isFIFO() || stats.isSocket())) continue;
+    if (openShared === undefined || !hasSharedBlockingMode(stats)) continue;
     // At exit, Node.js restores the mode that an open stream had at startup, even if another process has changed it since.
     const close = (): void => closeSync(fd);
     const keepOpen = () => process.off('exit', close);
@@ -29,7 +30,8 @@ export function replaceSharedStreams(): void {
 
 /** Opens a pipe again, which gives this process a mode of its own. Needs Linux, and a pipe that this user may open. */
 function reopenPipe(fd: number): Socket | undefined {
-  const path = `/proc/self/fd/${fd}`;
+  const path = findDescriptorPath(fd);
+  if (path === undefined) return undefined;
   const readable = fd === 0;
   try {
     // The new reader of a named pipe is never told that the writer has already left.
@@ -92,10 +94,4 @@ function createSharedOutput(fd: number, openShared: () => SharedStream): Writabl
     done();
   };
   return new Writable({ writev: (chunks, done) => writeAll(Buffer.concat(chunks.map(({ chunk }) => chunk)), done) });
-}
-
-function isNonBlocking(fd: number): boolean {
-  const path = `/proc/self/fdinfo/${fd}`;
-  const flags = existsSync(path) ? /^flags:\s*(\d+)/m.exec(readFileSync(path, 'latin1'))?.[1] : undefined;
-  return (Number.parseInt(flags ?? '0', 8) & constants.O_NONBLOCK) !== 0;
 }

@@ -4,6 +4,7 @@ import { fstatSync } from 'node:fs';
 import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { findLocalCluster, isClusterDirectory } from './find-log.ts';
 
@@ -87,7 +88,7 @@ async function findInstalledLogs(request: LogRequest, root = '/'): Promise<reado
 function warnIfInputIsIgnored({ note }: LogRequest): void {
   const input = fstatSync(0);
   // cron and ssh give every command a pipe, so a pipe counts only if somebody is watching.
-  if (input.isFile() ? input.size > 0 : input.isFIFO() && process.stderr.isTTY)
+  if (input.isFile() ? input.size > 0 : isPipe(input) && process.stderr.isTTY)
     note('Ignoring standard input: it is read only if the log is given as -.');
 }
 

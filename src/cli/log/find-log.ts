@@ -12,6 +12,7 @@ import { suggestReadingKeys } from '../../inspect/source/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
+import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { listBackup } from '../../operate/backup/directory.ts';
@@ -93,8 +94,8 @@ async function copyIfPipe(path: string): Promise<string> {
     requireRedirectedInput('A log');
     return await copyToTempFile(process.stdin, 'standard input');
   }
-  const isPipe = (await stat(path).catch(() => undefined))?.isFIFO() === true;
-  return isPipe ? await copyToTempFile(createReadStream(path), path) : path;
+  const stats = await stat(path).catch(() => undefined);
+  return stats !== undefined && isPipe(stats) ? await copyToTempFile(createReadStream(path), path) : path;
 }
 
 async function locateCopy(path: string, name: string): Promise<LogLocation> {

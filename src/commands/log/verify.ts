@@ -18,6 +18,8 @@ import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { StateFileCheck } from '../../inspect/source/log-source.ts';
 import { DamagedArchiveError } from '../../inspect/source/unpack.ts';
 import { getExitCode } from '../../lib/errors.ts';
+import { isDescriptorPath } from '../../lib/sys/platform/descriptors.ts';
+import { toSlashPath } from '../../lib/sys/platform/files.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogVerify extends BaseCommand {
@@ -95,7 +97,7 @@ directory, a final object says whether the server would start, in fields such as
 async function verifyStateFile(name: string): Promise<StateFileCheck | undefined> {
   try {
     const { path, commands } = await openPackedFile(name);
-    const source = name === STDIO_PATH || name.startsWith('/dev/') ? 'FILE' : name;
+    const source = name === STDIO_PATH || isDescriptorPath(name) ? 'FILE' : toSlashPath(name);
     const target = quoteShellArg(commands.length === 0 ? source : `${source}.unpacked`);
     const check = await withThroughputBar('Checking', (bar) => checkStateFile(path, target, bar.update));
     if (check === undefined) return undefined;

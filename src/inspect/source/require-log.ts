@@ -1,4 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
+import { toSlashPath } from '../../lib/sys/platform/files.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
@@ -34,7 +35,7 @@ async function throwIfStateFile(path: string): Promise<void> {
   const { checkStateFile, readStateFileKeys } = await import('./foreign/state-file.ts');
   // `() => false`: no key needs its full value, because this only tests whether the file is readable.
   const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
-  const quotedPath = quoteShellArg(path);
+  const quotedPath = quoteShellArg(toSlashPath(path));
   const stateFile = keyState && (await checkStateFile(path, quotedPath));
   if (stateFile === undefined) return;
   throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {

@@ -76,7 +76,8 @@ export function isGzip(head: Uint8Array): boolean {
 
 /** Streams the content of a gzip file. Errors: `DamagedArchiveError`, `not-permitted`, `disk-failed`. */
 export async function* gunzip(path: string, name: string, onRead?: (bytes: number) => void): AsyncGenerator<Buffer> {
-  const file = createReadStream(path);
+  // On macOS, all readers of a path such as /dev/stdin share one position.
+  const file = createReadStream(path, { start: 0 });
   const content = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
   file.once('error', (error) => content.destroy(createUnreadableLogError(name, error)));
   try {

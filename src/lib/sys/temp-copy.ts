@@ -1,23 +1,47 @@
-import { createWriteStream, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { createWriteStream, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { RaftError } from '../errors.ts';
 import { createWriteError } from '../fs-errors.ts';
+import { findDescriptorPath } from './platform/descriptors.ts';
+
+/** The directories to remove when this process exits. */
+const directories = new Set<string>();
 
 /**
- * Copies a stream, and returns a path from which it can be read repeatedly and at any offset. The file is unlinked, so
- * nothing is left behind, however the process exits. Errors: `disk-full`, `disk-failed`, `cannot-create`, and any
+ * Copies a stream, and returns a path from which it can be read repeatedly and at any offset. The copy is removed when
+ * the process exits: on Linux, even by SIGKILL. Errors: `disk-full`, `disk-failed`, `cannot-create`, and any
  * `RaftError` of the stream.
  */
 export async function copyToTempFile(stream: AsyncIterable<Uint8Array>, name: string): Promise<string> {
   try {
     const directory = mkdtempSync(join(tmpdir(), 'raft-'));
-    const fd = openSync(join(directory, 'input'), 'wx+', 0o600);
-    rmSync(directory, { recursive: true });
-    await pipeline(stream, createWriteStream('', { fd, autoClose: false }));
-    return `/dev/fd/${fd}`;
+    // Readers look for a server's other files up to two directories above its log, and must find none.
+    const path = join(directory, 'copy/of/input');
+    mkdirSync(dirname(path), { recursive: true });
+    const fd = openSync(path, 'wx+', 0o600);
+    const descriptorPath = findDescriptorPath(fd);
+    if (descriptorPath === undefined) removeAtExit(directory);
+    else rmSync(directory, { recursive: true });
+    await pipeline(stream, createWriteStream('', { fd, autoClose: descriptorPath === undefined }));
+    return descriptorPath ?? path;
   } catch (cause) {
     throw cause instanceof RaftError ? cause : createWriteError(`a copy of ${name} in ${tmpdir()} ($TMPDIR)`, cause);
+  }
+}
+
+function removeAtExit(directory: string): void {
+  if (directories.size === 0) process.once('exit', removeDirectories);
+  directories.add(directory);
+}
+
+function removeDirectories(): void {
+  for (const directory of directories) {
+    try {
+      rmSync(directory, { recursive: true });
+    } catch {
+      // Windows may delete an open copy only as this process exits, which leaves the empty directory.
+    }
   }
 }

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
+import { toSlashPath } from '../../../lib/sys/platform/files.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { RereadValue } from '../../systems/foreign-replay.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
@@ -15,8 +16,9 @@ import { createFileRereader, throwIfHeapIsFull } from './bounded-memory.ts';
  */
 export function createServerFiles(directory: string, fileBytesMax: number = Number.POSITIVE_INFINITY): ServerFiles {
   return {
-    directory,
-    absoluteDirectory: resolve(directory),
+    // The parsers recognize a server's layout by patterns such as `member/wal`.
+    directory: toSlashPath(directory),
+    absoluteDirectory: toSlashPath(resolve(directory)),
     list: (path) => listDirectory(join(directory, path)),
     read: async (path, createParser) =>
       await runFileParser(join(directory, path), (fileBytes, reread) => {
