@@ -338,7 +338,7 @@ export interface ProcessIdentity {
   readonly pid: number;
   /** The start time of the process, in the system's own format. */
   readonly startTime: string;
-  /** Differs for each boot of the host. */
+  /** Differs between hosts and, except on Windows, between boots. */
   readonly bootId: string;
 }
 

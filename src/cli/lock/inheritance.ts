@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { isatty } from 'node:tty';
 import { createUsageError } from '../../lib/errors.ts';
-import { isIgnoringSignal, readProcFile } from './processes.ts';
+import { isIgnoringSignal, readRawStrings } from '../../lib/sys/platform/processes.ts';
 
 /**
  * Whether this process was started with SIGHUP ignored. Node resets ignored signals, so only traces remain: bash puts
@@ -14,13 +14,11 @@ export const IS_UNDER_NOHUP =
 
 /** Throws `usage` for an argument or variable that is not UTF-8. Node would pass it on with other bytes. */
 export function rejectAlteredBytes(): void {
-  const findInvalid = (file: string) =>
-    readProcFile(process.pid, file)
-      .split('\0')
-      .map((text) => Buffer.from(text, 'latin1'))
+  const findInvalid = (kind: 'arguments' | 'environment') =>
+    readRawStrings(process.pid, kind)
       .find((bytes) => !isUtf8(bytes))
       ?.toString();
-  const [argument, variable] = [findInvalid('cmdline'), findInvalid('environ')?.split('=')[0]];
+  const [argument, variable] = [findInvalid('arguments'), findInvalid('environment')?.split('=')[0]];
   if (argument === undefined && variable === undefined) return;
   const subject = `${argument === undefined ? 'variable' : 'argument'} ${JSON.stringify(argument ?? variable)}`;
   throw createUsageError(`The ${subject} is not UTF-8, so it cannot be passed on unchanged. Nothing was run.`, [

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getProcessSource } from '../../lib/sys/platform/processes.ts';
 import { JOB_VARIABLE, NO_JOB } from '../../operate/local/names.ts';
-import { isRunning, listProcesses, readProcFile, sendSignal } from './processes.ts';
+import { isRunning, sendSignal } from './processes.ts';
 
 const POLL_MS = 20;
 
@@ -41,20 +42,21 @@ export class Job {
 
   /** Resolves when all processes of the job have exited, or `signal` is aborted. */
   async waitForExit(signal: AbortSignal): Promise<void> {
-    // A scan reads all of `/proc`, so it is repeated only when the known processes are gone.
+    // A scan reads every process, so it is repeated only when the known processes are gone.
     while (!signal.aborted && (this.pruneExitedPids().length > 0 || this.scanPids().length > 0)) await sleep(POLL_MS);
   }
 
-  /** Scans for the job's running processes. Without `/proc`, only the command itself is found. */
+  /** Scans for the job's running processes. If the system cannot list processes, only the command itself is found. */
   scanPids(): readonly number[] {
     const pids = this.#pids;
     this.pruneExitedPids();
-    const running = listProcesses();
-    for (const { pid } of running) if (readProcFile(pid, 'environ').includes(this.#jobId)) pids.add(pid);
+    const running = getProcessSource().list();
+    for (const { pid, environment } of running)
+      if (environment.some((text) => text.includes(this.#jobId))) pids.add(pid);
     for (const knownPid of pids) for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
     // Between fork and exec, a process that opts out still has its parent's environment, so an earlier scan may have
     // added it.
-    for (const pid of pids) if (hasOptedOut(pid)) pids.delete(pid);
+    for (const { pid, environment } of running) if (environment.includes(`${JOB_VARIABLE}=${NO_JOB}`)) pids.delete(pid);
     return this.pruneExitedPids();
   }
 
@@ -64,8 +66,4 @@ export class Job {
     for (const pid of pids) if (!isRunning(pid)) pids.delete(pid);
     return [...pids];
   }
-}
-
-function hasOptedOut(pid: number): boolean {
-  return readProcFile(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
 }

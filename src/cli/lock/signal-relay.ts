@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { isIgnoringSignal } from '../../lib/sys/platform/processes.ts';
 import { IS_UNDER_NOHUP } from './inheritance.ts';
 import type { Job } from './job.ts';
-import { isIgnoringSignal, isInForeground, isInOwnGroup, sendSignal } from './processes.ts';
+import { isInForeground, isInOwnGroup, sendSignal } from './processes.ts';
 
 const RELAYED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 

@@ -24,6 +24,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS } from '../../lib/limits.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import { acceptSigterm } from '../../lib/sys/platform/signals.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import type { Seeds } from '../../node/auto-join/survey.ts';
@@ -296,6 +297,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
         isStopping = true;
         resolve(signal);
       });
+      acceptSigterm();
       // The pipe closes when the supervisor exits, even if it is killed.
       if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor exited'));
     });

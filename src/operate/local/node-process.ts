@@ -1,23 +1,23 @@
 // Finds and signals the process of a local node through the lock file in its data directory, no matter which command
 // started it.
 
-import { execFile } from 'node:child_process';
-import { readFile, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
-import { promisify } from 'node:util';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
+import { getProcessSource, readRawStrings } from '../../lib/sys/platform/processes.ts';
+import { signalProcess } from '../../lib/sys/platform/signals.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { type LockDetails, readCopiedLock, readLock } from '../../raft/storage/lock.ts';
-import { isRunning } from '../../raft/storage/lock-holder.ts';
+import { isPidReused, isRunning } from '../../raft/storage/lock-holder.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { pollUntil } from './poll-until.ts';
 
 /** Looks up locks and processes. Tests substitute their own. */
 export interface ProcessLookup {
-  readLock(dataDir: string): Promise<(ProcessIdentity & LockDetails) | undefined>;
+  readLock(dataDir: string): Promise<(ProcessIdentity & LockDetails & { readonly token: string }) | undefined>;
   find(pid: number): ProcessIdentity | undefined;
 }
 
@@ -49,22 +49,24 @@ export async function findNodeProcess(node: ClusterNode, lookup = createHostProc
   const lockHolder = await lookup.readLock(node.dataDir);
   if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, lookup))
     return { state: 'stopped' };
-  const runState = (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, lookup) ? 'running' : 'gone');
-  if (runState === 'gone') return { state: 'stopped' };
+  const status = getProcessSource().find(lockHolder.pid);
+  if (status === undefined || (await isPidReused(lockHolder.token))) return { state: 'stopped' };
   const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
-  return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
+  return { state: status.isPaused ? 'paused' : 'running', identity: { pid, startTime, bootId }, url, waitReason };
 }
 
 /**
  * Returns the pid of a node that kept running when its data directory was replaced with a copy. A copied lock is
- * ignored, so `findNodeProcess` reports such a node as stopped. Needs /proc, and a node launched by `raft cluster`.
+ * ignored, so `findNodeProcess` reports such a node as stopped. Needs Linux, and a node launched by `raft cluster`.
  */
 export async function findDisplacedPid({ dataDir }: ClusterNode): Promise<number | undefined> {
   const holder = await readCopiedLock(dataDir);
   if (holder === undefined || !isRunning(holder, createSystemProcessTable())) return undefined;
   // In a copy at another path, the holder is the original's node, which is not displaced.
   const flag = '--data-dir=';
-  const launchedDir = (await readCommandLine(holder.pid)).find((arg) => arg.startsWith(flag))?.slice(flag.length);
+  const launchedDir = readCommandLine(holder.pid)
+    .find((arg) => arg.startsWith(flag))
+    ?.slice(flag.length);
   if (launchedDir === undefined || !isAbsolute(launchedDir)) return undefined;
   return (await realpath(launchedDir).catch(() => undefined)) === (await realpath(dataDir)) ? holder.pid : undefined;
 }
@@ -98,7 +100,7 @@ export async function signalNode(
   }
   // Check again: the process may have exited during the probe, and its pid may have been reused.
   if (!isRunning(identity, lookup)) return undefined;
-  return sendSignal(identity.pid, signal) ? identity : undefined;
+  return (await sendSignal(identity.pid, signal)) ? identity : undefined;
 }
 
 /** Returns false on timeout. */
@@ -122,9 +124,10 @@ export async function waitForProcessExit(
 }
 
 /** Returns false if the process does not exist, and throws `not-permitted` on any other failure. */
-function sendSignal(pid: number, signal: NodeSignal): boolean {
+async function sendSignal(pid: number, signal: NodeSignal): Promise<boolean> {
   try {
-    return process.kill(pid, signal);
+    await signalProcess(pid, signal);
+    return true;
   } catch (error) {
     if (getSystemErrorCode(error) === 'ESRCH') return false;
     throw new RaftError('not-permitted', `No permission to send ${signal} to pid ${pid}.`, {
@@ -136,38 +139,17 @@ function sendSignal(pid: number, signal: NodeSignal): boolean {
 
 /**
  * Returns the Node.js options and script path of a running node, which may run a different version than this command.
- * Undefined if the node is not running, or if the system has no /proc.
+ * Undefined if the node is not running, or if the system does not expose its arguments.
  */
 export async function readProgramArgs(node: ClusterNode): Promise<readonly string[] | undefined> {
   const nodeProcess = await findNodeProcess(node);
   if (nodeProcess.state === 'stopped') return undefined;
-  const [, ...args] = await readCommandLine(nodeProcess.identity.pid);
+  const [, ...args] = readCommandLine(nodeProcess.identity.pid);
   const subcommandPosition = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
   return subcommandPosition > 0 ? args.slice(0, subcommandPosition) : undefined;
 }
 
-/** Empty if the process is not found, or if the system has no /proc. */
-async function readCommandLine(pid: number): Promise<readonly string[]> {
-  const text = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => undefined);
-  return text?.split('\0') ?? [];
-}
-
-/** A zombie counts as `gone`. Undefined if the process is not found, or the system does not report its state. */
-async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' | undefined> {
-  const stateLetter = process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
-  if (stateLetter === undefined) return undefined;
-  if (stateLetter === 'Z' || stateLetter === 'X') return 'gone';
-  // Lowercase `t` counts as running: a process under a debugger or strace stops and continues all the time.
-  return stateLetter === 'T' ? 'paused' : 'running';
-}
-
-/** The state letter follows the last `)`, because the command name may contain parentheses (proc(5)). */
-async function readStateFromProc(pid: number): Promise<string | undefined> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
-  return stat?.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3);
-}
-
-async function readStateFromPs(pid: number): Promise<string | undefined> {
-  const result = await promisify(execFile)('ps', ['-o', 'stat=', '-p', String(pid)]).catch(() => undefined);
-  return result?.stdout.trim().slice(0, 1) || undefined;
+/** Empty if the process is not found, or if the system does not expose its arguments. */
+function readCommandLine(pid: number): readonly string[] {
+  return readRawStrings(pid, 'arguments').map(String);
 }

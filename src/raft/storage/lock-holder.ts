@@ -1,5 +1,5 @@
 // Determines whether the process that holds a data directory's lock is alive. It tries the process table, then the
-// holder's Unix socket, and last the holder's heartbeat: the modification time of the lock file.
+// holder's Unix socket or named pipe, and last its heartbeat: the modification time of the lock file.
 
 import { once } from 'node:events';
 import { type FileHandle, open, readFile, stat } from 'node:fs/promises';
@@ -8,6 +8,10 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { DATA_LOCK_STALE_MS } from '../../lib/limits.ts';
+import { findDescriptorPath } from '../../lib/sys/platform/descriptors.ts';
+import { retryWhileInUse } from '../../lib/sys/platform/files.ts';
+import { isAbsoluteStartTime } from '../../lib/sys/platform/processes.ts';
+import { findNamedPipe, isNamedPipeGone } from '../../lib/sys/platform/signals.ts';
 import type { ProcessIdentity, ProcessTable } from '../ports.ts';
 import { LOCK_FILE } from './layout.ts';
 
@@ -39,7 +43,8 @@ export async function listenAsHolder(directory: string, token: string): Promise<
   const server = createServer((connection) => connection.destroy()).unref();
   try {
     // Let any user connect. Otherwise, a lock left by another user's dead process would seem to be in use.
-    server.listen({ path: getSocketPath(directory, directoryHandle, token), exclusive: true, writableAll: true });
+    const path = findHolderPipe(token) ?? getSocketPath(directory, directoryHandle, token);
+    server.listen({ path, exclusive: true, writableAll: true });
     await once(server, 'listening');
   } catch {
     // On a file system without sockets, other processes fall back to the heartbeat.
@@ -57,16 +62,30 @@ export async function checkHolderLiveness(
   holder: LockHolder,
   { directory, inode, processes }: { directory: string; inode: DirectoryInode; processes: ProcessTable },
 ): Promise<Liveness> {
-  if (holder.bootId !== processes.self().bootId || holder.dev !== inode.dev) return 'unknown';
+  const hasProcess = isRunning(holder, processes);
+  const isOnThisHost = hasProcess || holder.bootId === processes.self().bootId;
+  if (!isOnThisHost || holder.dev !== inode.dev) return 'unknown';
   // The lock file was copied from another directory, so nobody holds this one.
   if (holder.ino !== inode.ino) return 'dead';
-  return isRunning(holder, processes) ? 'alive' : await probeSocket(directory, holder.token);
+  if (hasProcess) return (await isPidReused(holder.token)) ? 'unknown' : 'alive';
+  // Unlike a socket, a named pipe cannot lead to a process in another pid namespace.
+  return findHolderPipe(holder.token) === undefined ? await probeSocket(directory, holder.token) : 'dead';
+}
+
+/** Completes `isRunning` on Windows, where start times are unknown: the holder's named pipe vanishes when it exits. */
+export async function isPidReused(token: string): Promise<boolean> {
+  const pipe = findHolderPipe(token);
+  return pipe !== undefined && (await isNamedPipeGone(pipe));
+}
+
+function findHolderPipe(token: string): string | undefined {
+  return findNamedPipe(`lock-${token}`);
 }
 
 /** Whether the process is alive and visible in this pid namespace. */
 export function isRunning({ pid, startTime, bootId }: ProcessIdentity, processes: Pick<ProcessTable, 'find'>): boolean {
   const foundProcess = processes.find(pid);
-  return foundProcess !== undefined && foundProcess.startTime === startTime && foundProcess.bootId === bootId;
+  return foundProcess?.startTime === startTime && (foundProcess.bootId === bootId || isAbsoluteStartTime(startTime));
 }
 
 /** Whether the holder touches the lock file within `DATA_LOCK_STALE_MS`. False if the file is replaced or deleted. */
@@ -77,7 +96,7 @@ export async function waitForHeartbeat(path: string, expectedContent: Buffer): P
     while (performance.now() < deadlineMs) {
       await delay(POLL_MS);
       // Opening the file makes a network file system refresh its modification time.
-      if (!(await readFile(path)).equals(expectedContent)) return false;
+      if (!(await retryWhileInUse(() => readFile(path))).equals(expectedContent)) return false;
       if ((await stat(path)).mtimeMs !== mtimeMs) return true;
     }
     return false;
@@ -105,7 +124,7 @@ async function probeSocket(directory: string, token: string): Promise<Liveness> 
 
 /** Throws if the path is too long. On Linux, the path is always short, because it uses the directory's descriptor. */
 function getSocketPath(directory: string, directoryHandle: FileHandle, token: string): string {
-  const base = process.platform === 'linux' ? `/proc/self/fd/${directoryHandle.fd}` : directory;
+  const base = findDescriptorPath(directoryHandle.fd) ?? directory;
   const path = join(base, `${LOCK_FILE}.${token}.socket`);
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) throw new Error(`${path} is too long for a socket`);
   return path;

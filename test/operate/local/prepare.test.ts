@@ -58,7 +58,7 @@ describe('preparing a cluster', () => {
 
   it('refuses a cluster that is running', async () => {
     const { nodes } = (await prepareCluster(request, NOBODY)).cluster;
-    const self = { pid: process.pid, startTime: '1', bootId: 'boot' };
+    const self = { pid: process.pid, startTime: '1', bootId: 'boot', token: 'token' };
     const running: ProcessLookup = {
       readLock: async (dataDir) => {
         const node = nodes.find((each) => each.dataDir === dataDir && each.name !== 'node1');

@@ -21,12 +21,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { DATA_LOCK_RECHECK_MS } from '../../../src/lib/limits.ts';
+import { PID_SOURCE, PS_SOURCE } from '../../../src/lib/sys/platform/processes.ts';
 import type { ProcessIdentity, ProcessTable } from '../../../src/raft/ports.ts';
-import {
-  createPsProcessTable,
-  createSignalProcessTable,
-  createSystemProcessTable,
-} from '../../../src/raft/processes.ts';
+import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { acquireLock, type HeldLock, readLiveLock, readLock } from '../../../src/raft/storage/lock.ts';
 import { type DirectoryInode, waitForHeartbeat } from '../../../src/raft/storage/lock-holder.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -350,7 +347,7 @@ describe('a lock', () => {
 
 describe.each([
   { name: 'the processes of this system', table: processes },
-  { name: 'the processes that ps shows', table: createPsProcessTable() },
+  { name: 'the processes that ps shows', table: createSystemProcessTable(PS_SOURCE) },
 ])('$name', ({ table }) => {
   it('has this process, the same each time', () => {
     expect(table.self().pid).toBe(process.pid);
@@ -382,7 +379,7 @@ describe.each([
 });
 
 it('finds a process by a signal where nothing lists them', async () => {
-  const table = createSignalProcessTable();
+  const table = createSystemProcessTable(PID_SOURCE);
   expect(table.find(process.pid)).toEqual(table.self());
   const child = await startNode();
   const pid = requirePresent(child.pid, 'pid');
