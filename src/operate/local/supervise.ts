@@ -33,17 +33,24 @@ export async function superviseCluster(
   // Skip the existing output.
   await Promise.all([...tailers.values()].map((tailer) => tailer.readLastAndSeekToEnd(0)));
   const forwarding = forwardLines(tailOutputs(tailers, stopTailing.signal), options);
-  for (const { node, exited } of children)
-    void exited.then((exit) => (stopSignal.aborted ? undefined : options.onExit(node, exit)));
+  const liveChildren = new Set(children);
+  for (const child of children)
+    void child.exited.then((exit) => {
+      liveChildren.delete(child);
+      if (!stopSignal.aborted) options.onExit(child.node, exit);
+    });
+  // The exit code of a child does not count if another command has since restarted its node.
+  let lastChildren = children;
   let lastRunning: readonly ClusterNode[] = cluster.nodes;
   try {
     while (!stopSignal.aborted) {
       const current = (await readCluster(cluster.dir)) ?? cluster;
       for (const { name, outputPath } of current.nodes)
         if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
+      const childrenBefore = [...liveChildren];
       const running = await listLiveNodes(current);
-      if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);
-      lastRunning = running;
+      if (running.length === 0) return await wereStoppedCleanly(lastRunning, lastChildren);
+      [lastRunning, lastChildren] = [running, childrenBefore];
       await sleep(POLL_MS, stopSignal);
     }
     return true;
