@@ -14,6 +14,7 @@ import {
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
+import { hasPreciseUptime } from '../lib/sys/platform/clocks.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
@@ -153,8 +154,7 @@ class HttpClient extends Coordinator implements RaftClient {
   #cachedWriteServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
-    // Only Linux reports its uptime precisely enough for short leases.
-    const bootMs = process.platform === 'linux' ? () => uptime() * 1_000 : undefined;
+    const bootMs = hasPreciseUptime() ? () => uptime() * 1_000 : undefined;
     super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = servers;
     this.#isClusterSettled = options.clusterId !== undefined;

@@ -2,9 +2,11 @@
  * The local time zone as the C library, and therefore `date`, sees it. Node interprets TZ differently: it ignores
  * daylight saving time if TZ names a file, treats a POSIX rule as UTC, and uses its own copy of the zone database.
  */
+
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DAY_MS, HOUR_MS } from '../time.ts';
+import { hasZoneFiles } from './platform/clocks.ts';
 
 export interface TimeZone {
   readonly getOffsetMs: UtcOffsetLookup;
@@ -49,10 +51,16 @@ function loadZone(name: string): TimeZone {
   if (zone !== undefined) return zone;
   const getOffsetMs = parseZoneRule(name);
   if (getOffsetMs !== undefined) return { getOffsetMs, isExact: true };
+  if (!hasZoneFiles() && isKnownToNode(name))
+    return { getOffsetMs: (timeMs) => -new Date(timeMs).getTimezoneOffset() * 60_000, isExact: true };
   return {
     getOffsetMs: parseZoneRule(`${name},${DEFAULT_DST_DATES}`) ?? (() => 0),
     isExact: UTC_NAME_PATTERN.test(name),
   };
+}
+
+function isKnownToNode(name: string): boolean {
+  return name === SYSTEM_ZONE_FILE || Intl.supportedValuesOf('timeZone').includes(name);
 }
 
 function readZoneFile(path: string): TimeZone | undefined {
