@@ -46,6 +46,10 @@ const PURE_BUILT_INS: Readonly<Record<string, string>> = {
 /** Rule 7. */
 const MAY_PRINT = /^(cli|commands)\//;
 
+/** Rule 9. `inspect/systems` is pure, so its paths can only be in the commands that it suggests for Linux servers. */
+const PLATFORM_FOLDER = 'lib/sys/platform/';
+const MAY_NAME_LINUX_PATHS = /^inspect\/systems\//;
+
 /** The text of each source file, by path. */
 type Tree = ReadonlyMap<string, string>;
 
@@ -105,10 +109,18 @@ function checkCode(path: string, text: string): string[] {
     const name = findImpureGlobal(node);
     if (name !== undefined && PURE.test(path)) violations.push(`${path} must be pure, and uses ${name}`);
     else if (name === 'console' && !MAY_PRINT.test(path)) violations.push(`${path} prints`);
+    if (!path.startsWith(PLATFORM_FOLDER) && isPlatformSpecific(node, path))
+      violations.push(`${path} depends on the platform: ${node.getText()}`);
     node.forEachChild(visit);
   };
   visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
   return violations;
+}
+
+function isPlatformSpecific(node: ts.Node, path: string): boolean {
+  if (ts.isIdentifier(node)) return ['platform', 'O_DSYNC', 'isFIFO'].includes(node.text);
+  if (!ts.isStringLiteral(node) && !ts.isTemplateLiteralToken(node)) return false;
+  return /\/proc\b|\/dev\/fd|platform\/os\.ts$/.test(node.text) && !MAY_NAME_LINUX_PATHS.test(path);
 }
 
 /** Returns the name of the clock, timer or source of randomness or I/O that a syntax node refers to. */
@@ -180,6 +192,10 @@ describe('the layering check', () => {
     ['lib/sys in pure code', { 'inspect/systems/x.ts': "import { a } from '../../lib/sys/y.ts';" }],
     ['printing', { 'client/x.ts': "console.log('a');" }],
     ['a cycle', { 'cli/x.ts': "import './y.ts';", 'cli/y.ts': "import type { A } from './x.ts';" }],
+    ['a platform check', { 'cli/x.ts': "export const a = process.platform === 'linux';" }],
+    ['an imported platform check', { 'cli/x.ts': "import { isLinux } from '../lib/sys/platform/os.ts';" }],
+    ['a path in /proc', { 'cli/x.ts': 'export const a = `/proc/self`;' }],
+    ['a path in /dev/fd', { 'lib/sys/x.ts': "export const a = '/dev/fd/0';" }],
     ['a long file', { 'cli/x.ts': '\n'.repeat(LINES_MAX + 1) }],
   ])('finds %s', (_, files) => {
     expect(check(files)).toHaveLength(1);
