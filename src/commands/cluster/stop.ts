@@ -10,7 +10,8 @@ export class ClusterStop extends BaseCommand {
   static override summary = 'Stop nodes in a local cluster cleanly.';
 
   static override description =
-    prose`A node that does not stop within ${STOP_GRACE_MS / 1000} s is killed. No acknowledged write is lost.`;
+    prose`A node that does not stop within ${STOP_GRACE_MS / 1000} s, or longer with a raised election timeout, is killed.
+No acknowledged write is lost.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> node2', '<%= config.bin %> <%= command.id %>'];
 

@@ -19,7 +19,7 @@ export async function diagnoseStart(cluster: Cluster, allowedDelayMs: number): P
   const isStillStarting = observation.nodes.some(({ state }) => state === 'starting' || state === 'silent');
   const isSlow = isStillStarting || problems.some(({ code }) => code === 'slow-disk' || code === 'starved');
   const timeoutMs =
-    findBetterElectionTimeoutMs(observation) ?? (isSlow ? proposeElectionTimeoutMs(2 * allowedDelayMs) : undefined);
+    findBetterElectionTimeoutMs(observation) ?? (isSlow ? proposeElectionTimeoutMs(allowedDelayMs) : undefined);
   return {
     causes: problems.map(({ message }) => message),
     suggestions: [

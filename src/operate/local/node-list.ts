@@ -1,10 +1,11 @@
 // Adds nodes to `cluster.json` and removes them. The Raft membership is changed elsewhere.
 
 import { existsSync } from 'node:fs';
-import { readdir, rename } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { editCluster, generateNodeId } from './cluster-file.ts';
 import { type Cluster, type ClusterNode, getNodePaths, isNodeName } from './cluster-format.ts';
 import { isTlsNode } from './cluster-tls.ts';
@@ -61,7 +62,7 @@ async function renameRemovedNodeFiles({ dir, nodes, removed }: Cluster, name?: s
   const old = removed.findLast((node) => node.name === name);
   if (old === undefined || nodes.some((node) => node.name === name)) return undefined;
   const [from, to] = [getNodePaths(dir, old.name), getNodePaths(dir, `${old.name}-removed-${old.id}`)];
-  const move = async (source: string, target: string) => existsSync(source) && (await rename(source, target));
+  const move = async (source: string, target: string) => existsSync(source) && (await renameWhenFree(source, target));
   await move(from.dataDir, to.dataDir);
   await move(from.outputPath, to.outputPath);
   await move(getRotatedOutputPath(from.outputPath), getRotatedOutputPath(to.outputPath));

@@ -30,7 +30,7 @@ interface LeaderWaitOptions {
 
 /** A start takes about 20 syncs in a row, and each may take more than two election timeouts. */
 const START_ELECTION_TIMEOUTS = 50;
-const START_TIMEOUT_MS_MIN = 30_000;
+const START_TIMEOUT_MS_MIN = 60_000;
 
 const FAILOVER_ELECTION_TIMEOUTS = 6;
 
@@ -67,24 +67,24 @@ export async function waitForLeader(
   const failuresMax = children.every(({ node }) => node.established) ? Math.floor((children.length - 1) / 2) : 0;
   const noteWait = throttleNotes(onWait);
   let statuses: readonly ChildStatus[] = [];
-  let latestAgreement: LeaderAgreement | undefined;
-  const getAcceptableAgreement = () =>
-    latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax ? latestAgreement : undefined;
+  const timeoutMs = computeStartTimeoutMs(cluster);
+  const minorityDeadlineMs = performance.now() + timeoutMs / 2;
   const pollForAgreement = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
     statuses = await fetchChildStatuses(running);
     // Fail at once: waiting does not fix a rejected certificate.
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
     if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
-    latestAgreement = findLeaderAgreement(statuses);
-    // Keep waiting for a node that does not follow yet, unless it has a certificate error: it may just be slow.
-    if (latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined))
-      return getAcceptableAgreement();
+    const agreement = findLeaderAgreement(statuses);
+    // A node that does not follow yet may just be slow, unless it has a certificate error.
+    const isWorthWaitingFor = ({ certificateError }: ChildStatus) =>
+      certificateError === undefined && performance.now() < minorityDeadlineMs;
+    const isAcceptable = agreement !== undefined && agreement.notFollowing.length <= failuresMax;
+    if (isAcceptable && !agreement.notFollowing.some(isWorthWaitingFor)) return agreement;
     noteWait(`Waiting for ${describeWait(statuses)}.`);
     return undefined;
   };
-  const options = { timeoutMs: computeStartTimeoutMs(cluster), failuresMax, onFailure };
-  const agreement = (await pollStartup(children, pollForAgreement, options)) ?? getAcceptableAgreement();
+  const agreement = await pollStartup(children, pollForAgreement, { timeoutMs, failuresMax, onFailure });
   if (agreement === undefined) throw await createStartTimeoutError(cluster, statuses);
   const { leader, notFollowing } = agreement;
   for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));

@@ -1,4 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import {
   findDisplacedPid,
@@ -26,6 +27,9 @@ export interface StopOptions {
 }
 
 export const STOP_GRACE_MS = 8_000;
+
+/** A leader on a slow disk needs several election timeouts to hand over and to close its log. */
+const STOP_GRACE_ELECTION_TIMEOUTS = 8;
 
 const KILL_WAIT_MS = 5_000;
 
@@ -69,16 +73,13 @@ export async function stopNodes(
   });
 }
 
-async function stopNode(
-  node: ClusterNode,
-  { graceMs = STOP_GRACE_MS, processLookup }: StopOptions,
-): Promise<StopResult> {
+async function stopNode(node: ClusterNode, { graceMs, processLookup }: StopOptions): Promise<StopResult> {
   const { state } = await findNodeProcess(node, processLookup);
   const identity = await signalNode(node, 'SIGTERM', processLookup);
   if (identity === undefined) return 'was-stopped';
   // A paused process handles SIGTERM only after SIGCONT.
   if (state === 'paused') await signalNode(node, 'SIGCONT', processLookup);
-  if (await waitForProcessExit(identity, graceMs, processLookup)) return 'stopped';
+  if (await waitForProcessExit(identity, graceMs ?? (await readStopGraceMs(node)), processLookup)) return 'stopped';
   await signalNode(node, 'SIGKILL', processLookup);
   if (await waitForProcessExit(identity, KILL_WAIT_MS, processLookup)) return 'killed';
   throw new RaftError(
@@ -86,4 +87,9 @@ async function stopNode(
     `${node.name} (pid ${identity.pid}) is still running ${KILL_WAIT_MS / 1000} s after SIGKILL.`,
     { suggestions: ['Its disk may be hung. Look for I/O errors: dmesg'] },
   );
+}
+
+async function readStopGraceMs({ dataDir }: ClusterNode): Promise<number> {
+  const settings = await readStartupSettings(dataDir).catch(() => undefined);
+  return Math.max(STOP_GRACE_MS, STOP_GRACE_ELECTION_TIMEOUTS * (settings?.electionTimeoutMs ?? 0));
 }

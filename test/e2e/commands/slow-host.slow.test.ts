@@ -22,12 +22,12 @@ it.concurrent('with slow syncs, a cluster says what it waits for, and survives i
 });
 
 it.concurrent('a start that gives up names the cause and a longer timeout', async ({ expect }) => {
-  await using cluster = await TestCluster.create(undefined, withSyncsOf(5_000));
+  await using cluster = await TestCluster.create(undefined, withSyncsOf(8_000));
 
   const { code, stderr } = await cluster.run(...UP, '-n', '1');
 
   expect(code).toBe(69);
-  expect(stderr).toContain('Gave up after waiting 30 s for node1 to start.');
+  expect(stderr).toContain('Gave up after waiting 60 s for node1 to start.');
   expect(stderr).toContain(`raft cluster up --election-timeout-ms 2500 --dir ${cluster.dir}`);
   expect(await cluster.pids()).toEqual([]);
 });
