@@ -37,7 +37,8 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
 /** Throws `usage` if the arguments name nodes that a local cluster lacks, with the command that creates them. */
 export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknown[], areLearners: boolean): void {
   if (!view.isLocal) return;
-  const isMissing = (text: string) => isValidNewName(text) && !findNode([...view.known, ...view.remembered], text);
+  const isKnown = (text: string) => findNode([...view.known, ...view.remembered], text) !== undefined;
+  const isMissing = (text: string) => isValidNewName(text) && !isKnown(text) && !isKnown(text.toLowerCase());
   const names = [...new Set(splitMemberArguments(view, argv).filter(isMissing))];
   if (names.length === 0) return;
   const command = names.map((name) => `raft cluster add ${name}${areLearners ? ' --learner' : ''}`).join(' && ');

@@ -60,7 +60,7 @@ export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]):
 /** Frees the name of a removed node by renaming its files. Returns the new path of its data, if it left any. */
 async function renameRemovedNodeFiles({ dir, nodes, removed }: Cluster, name?: string): Promise<string | undefined> {
   const old = removed.findLast((node) => node.name === name);
-  if (old === undefined || nodes.some((node) => node.name === name)) return undefined;
+  if (old === undefined || nodes.some((node) => node.name.toLowerCase() === old.name.toLowerCase())) return undefined;
   const [from, to] = [getNodePaths(dir, old.name), getNodePaths(dir, `${old.name}-removed-${old.id}`)];
   const move = async (source: string, target: string) => existsSync(source) && (await renameWhenFree(source, target));
   await move(from.dataDir, to.dataDir);
@@ -96,7 +96,9 @@ function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly st
       suggestions: ['raft cluster status   # lists its nodes'],
     });
   }
-  if (!usedNames.includes(name)) return;
+  // On macOS and Windows, `Node1` is the directory of `node1`, which a failed join would delete.
+  const hasFiles = Object.values(getNodePaths(cluster.dir, name)).some((path) => existsSync(path));
+  if (!usedNames.includes(name) && !hasFiles) return;
   throw new RaftError('cannot-create', `${cluster.dir} already contains ${name}.`, {
     suggestions: ['Choose another name, or use the next free one: raft cluster add'],
   });
