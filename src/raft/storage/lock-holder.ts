@@ -68,8 +68,8 @@ export async function checkHolderLiveness(
   // The lock file was copied from another directory, so nobody holds this one.
   if (holder.ino !== inode.ino) return 'dead';
   if (hasProcess) return (await isPidReused(holder.token)) ? 'unknown' : 'alive';
-  // Unlike a socket, a named pipe cannot lead to a process in another pid namespace.
-  return findHolderPipe(holder.token) === undefined ? await probeSocket(directory, holder.token) : 'dead';
+  // Unlike a socket, a named pipe cannot lead to a process in another container, so the heartbeat must decide.
+  return findHolderPipe(holder.token) === undefined ? await probeSocket(directory, holder.token) : 'unknown';
 }
 
 /** Completes `isRunning` on Windows, where start times are unknown: the holder's named pipe vanishes when it exits. */
