@@ -6,7 +6,12 @@ import { isAbsolute } from 'node:path';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { getProcessSource, readRawStrings } from '../../lib/sys/platform/processes.ts';
+import {
+  createUnknownProcessError,
+  getProcessSource,
+  isAbsoluteStartTime,
+  readRawStrings,
+} from '../../lib/sys/platform/processes.ts';
 import { signalProcess } from '../../lib/sys/platform/signals.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
@@ -47,10 +52,13 @@ const PROBE_TIMEOUT_MS = 500;
 /** Finds the process that holds a node's lock. `stopped` if it has exited, even if its pid was reused. */
 export async function findNodeProcess(node: ClusterNode, lookup = createHostProcessLookup()): Promise<NodeProcess> {
   const lockHolder = await lookup.readLock(node.dataDir);
-  if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, lookup))
-    return { state: 'stopped' };
+  if (lockHolder === undefined || lockHolder.id !== node.id) return { state: 'stopped' };
   const status = getProcessSource().find(lockHolder.pid);
-  if (status === undefined || (await isPidReused(lockHolder.token))) return { state: 'stopped' };
+  // `ps` worked for the node, but not here, as in a sandbox.
+  if (status?.startTime === 'unknown' && isAbsoluteStartTime(lockHolder.startTime))
+    throw createUnknownProcessError(lockHolder.pid);
+  if (status === undefined || !isRunning(lockHolder, lookup) || (await isPidReused(lockHolder.token)))
+    return { state: 'stopped' };
   const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
   return { state: status.isPaused ? 'paused' : 'running', identity: { pid, startTime, bootId }, url, waitReason };
 }

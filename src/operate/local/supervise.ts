@@ -48,7 +48,10 @@ export async function superviseCluster(
       for (const { name, outputPath } of current.nodes)
         if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
       const childrenBefore = [...liveChildren];
-      const running = await listLiveNodes(current);
+      // A live child needs no lookup, which on macOS runs `ps`.
+      const isChild = ({ id }: ClusterNode) => childrenBefore.some(({ node }) => node.id === id);
+      const others = await listLiveNodes({ ...current, nodes: current.nodes.filter((node) => !isChild(node)) });
+      const running = [...current.nodes.filter(isChild), ...others];
       if (running.length === 0) return await wereStoppedCleanly(lastRunning, lastChildren);
       [lastRunning, lastChildren] = [running, childrenBefore];
       await sleep(POLL_MS, stopSignal);

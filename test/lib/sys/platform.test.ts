@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createServerFiles } from '../../../src/inspect/source/foreign/server-files.ts';
@@ -7,12 +8,14 @@ import { writeFileAtomic } from '../../../src/lib/sys/atomic-write.ts';
 import { formatZonedTime } from '../../../src/lib/sys/format-time.ts';
 import { PS_SOURCE } from '../../../src/lib/sys/platform/processes.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { addToClusterFile } from '../../../src/operate/local/node-list.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { stubPlatform } from '../../support/other-platform.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
+  syncBuiltinESMExports();
   vi.unstubAllEnvs();
 });
 
@@ -104,9 +107,18 @@ it('outside Windows, a refused directory flush is reported as it is', async () =
   await expect(createCluster(root, { machine: 'kv', ports: [1] })).rejects.toMatchObject({ code: 'not-permitted' });
 });
 
-it('a ps that is killed does not make a process count as exited', () => {
+it.each(['kill -9 $$', 'echo denied >&2'])('a ps that fails (%s) does not make a process count as exited', (script) => {
   const directory = temporaryDirectory();
-  fs.writeFileSync(join(directory, 'ps'), '#!/bin/sh\nkill -9 $$\n', { mode: 0o755 });
+  fs.writeFileSync(join(directory, 'ps'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', directory);
   expect(() => PS_SOURCE.find(process.pid)).toThrow(/Cannot tell/);
+});
+
+it("a new node cannot take another's directory on a file system that ignores case", async () => {
+  const cluster = await createCluster(temporaryDirectory(), { machine: 'kv', ports: [1] });
+  fs.mkdirSync(join(cluster.dir, 'node1'));
+  const { existsSync } = fs;
+  vi.spyOn(fs, 'existsSync').mockImplementation((path) => existsSync(String(path).replace(/Node1$/, 'node1')));
+  syncBuiltinESMExports();
+  await expect(addToClusterFile(cluster, { name: 'Node1', joins: 'voter' })).rejects.toThrow(/already contains Node1/);
 });

@@ -72,9 +72,9 @@ export const PS_SOURCE: ProcessSource = {
   // macOS shifts this value when it corrects the clock. It is still the boot id, because earlier releases compare it.
   readBootId: () => (bootTime ??= runCommand('sysctl', ['-n', 'kern.boottime']) || 'unknown'),
   find(pid) {
+    if (PID_SOURCE.find(pid) === undefined) return undefined;
     const line = runPs(pid);
-    if (line === undefined)
-      throw new RaftError('unexpected', `Cannot tell whether process ${pid} is running, because ps keeps failing.`);
+    if (line === undefined) throw createUnknownProcessError(pid);
     return toStatus(/^(\S+)\s+(\S+)\s+(\S+)\s+(.+)$/.exec(line)?.slice(1) ?? []);
   },
   list() {
@@ -101,6 +101,10 @@ export const PID_SOURCE: ProcessSource = {
   },
   list: () => [],
 };
+
+export function createUnknownProcessError(pid: number): RaftError {
+  return new RaftError('unexpected', `Cannot tell whether process ${pid} is running, because ps keeps failing.`);
+}
 
 /** Whether a start time is a date, which identifies a process without a boot id. */
 export function isAbsoluteStartTime(startTime: string): boolean {
@@ -154,10 +158,10 @@ function formatColumns(...names: readonly string[]): readonly string[] {
   return names.flatMap((name) => ['-o', `${name}=`]);
 }
 
-/** Undefined if the command does not run to its end. It is retried, because Ctrl-C kills it too. */
+/** Undefined if the command is killed, or prints only an error. It is retried, because Ctrl-C kills it too. */
 function runCommand(command: string, args: readonly string[]): string | undefined {
   for (let attempt = 0; attempt < COMMAND_ATTEMPTS; attempt++) {
-    const { status, stdout } = spawnSync(command, args, {
+    const { status, stdout, stderr } = spawnSync(command, args, {
       encoding: 'utf8',
       timeout: COMMAND_TIMEOUT_MS,
       maxBuffer: Number.POSITIVE_INFINITY,
@@ -170,7 +174,7 @@ function runCommand(command: string, args: readonly string[]): string | undefine
         PATH: `${process.env.PATH || '/usr/bin'}:/bin:/usr/sbin`,
       },
     });
-    if (status !== null) return stdout.trim();
+    if (status !== null && (stdout !== '' || stderr === '')) return stdout.trim();
   }
   return undefined;
 }
