@@ -7,8 +7,8 @@ import type { Suggestion } from './finding.ts';
 import { getElectionTimeoutMs, isRunning, type NodeWithReport, type Observation } from './observation.ts';
 import { isMajority } from './voter-groups.ts';
 
-/** A sync that takes this many election timeouts is close to the slowest that the nodes tolerate. */
-const SLOW_SYNC_TIMEOUTS = 2;
+/** A sync that takes this many election timeouts is slower than the nodes are sure to tolerate. */
+const SLOW_SYNC_TIMEOUTS = 2.8;
 
 /** A single stall is no reason to change the timeout: the process may have been paused on purpose. */
 const REPEATED_STALLS_MIN = 3;

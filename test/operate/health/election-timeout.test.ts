@@ -36,3 +36,9 @@ it.each([
 ])('none is proposed for %s', (_, ids, stats) => {
   expect(findProposal(ids, stats)).toBeUndefined();
 });
+
+it('a longer timeout for clients is proposed if a write can exceed theirs', () => {
+  const observation = buildObservation(threeNodes({ 1: { stats: syncs(3_000) } }), { knownNodes: [] }, 0);
+  const [problem] = diagnose(observation, { isLocal: true });
+  expect(problem?.suggestions).toContain('If writes time out, give them more time: --timeout 18');
+});

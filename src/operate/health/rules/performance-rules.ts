@@ -1,6 +1,7 @@
 // Health rules for performance and capacity. `diagnosed` holds the nodes that an earlier rule has reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
+import { CLIENT_TIMEOUT_MS } from '../../../lib/limits.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -75,11 +76,19 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
+      ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       `iostat -x 1   # on ${node.name}`,
       ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same host`] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });
+}
+
+function suggestClientTimeout(syncMs: number): readonly string[] {
+  // A write can wait for the sync in progress, for its own, and for that of its retry.
+  const writeMs = 3 * syncMs;
+  if (writeMs < CLIENT_TIMEOUT_MS) return [];
+  return [`If writes time out, give them more time: --timeout ${Math.ceil((2 * writeMs) / 1_000)}`];
 }
 
 /** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
