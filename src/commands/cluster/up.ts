@@ -115,6 +115,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine,
       machineFile,
+      electionTimeoutMs: flags['election-timeout-ms'],
       tls: flags.tls,
       mustBeNew: snapshot !== undefined,
     });

@@ -17,6 +17,7 @@ export interface ClusterUpOptions {
   /** The name of the state machine that the nodes run. */
   readonly machine: string | undefined;
   readonly machineFile?: string | undefined;
+  readonly electionTimeoutMs?: number | undefined;
   readonly tls?: boolean;
   /** Whether to reject an existing cluster. Set when restoring a snapshot. */
   readonly mustBeNew?: boolean;
@@ -88,7 +89,7 @@ function assertFlagsMatchCluster(cluster: Cluster, { machine, machineFile, tls }
 
 async function assertNoNodeRunning(
   cluster: Cluster,
-  { machineFile }: ClusterUpOptions,
+  { machineFile, electionTimeoutMs }: ClusterUpOptions,
   processLookup: ProcessLookup | undefined,
 ): Promise<void> {
   const running = await listLiveNodes(cluster, processLookup);
@@ -100,7 +101,9 @@ async function assertNoNodeRunning(
       ...(machineFile === undefined
         ? []
         : [`Upgrade it node by node: raft cluster restart --machine ${quoteShellArg(machineFile)}`]),
-      'Stop it: raft cluster down',
+      electionTimeoutMs === undefined || electionTimeoutMs === cluster.electionTimeoutMs
+        ? 'Stop it: raft cluster down'
+        : `To change its timeout: raft cluster down && raft cluster up --election-timeout-ms ${electionTimeoutMs}`,
     ],
   });
 }
