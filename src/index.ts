@@ -64,6 +64,7 @@ export type { Entry } from './raft/model/entry.ts';
 export type { LockHolder, LockState, LockSummary } from './raft/model/lock.ts';
 export type { SessionPlace } from './raft/model/session-command.ts';
 export type { SnapshotInfo } from './raft/model/snapshot.ts';
+export { DEFAULT_TIMING, type Timing } from './raft/model/timing.ts';
 export type { Condition, Transaction, Write } from './raft/model/transaction.ts';
 export type { Network } from './raft/ports.ts';
 export type { ServerOptions } from './raft/runtime/server-options.ts';
@@ -121,4 +122,3 @@ export type {
   Totals,
   TransferAttempt,
 } from './raft/stats.ts';
-export { DEFAULT_TIMING, type Timing } from './raft/timing.ts';

@@ -14,6 +14,7 @@ import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { LogIndex, NodeId } from '../raft/model/brands.ts';
+import type { Timeouts } from '../raft/model/timing.ts';
 import type { Forwarder } from '../raft/ports.ts';
 import type {
   ClientCommand,
@@ -23,7 +24,6 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
-import type { Timeouts } from '../raft/timing.ts';
 import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/admin-json.ts';
 import {
   buildCallerHeader,

@@ -8,13 +8,13 @@ import { systemClock } from '../raft/clock.ts';
 import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { LogIndex } from '../raft/model/brands.ts';
+import { DEFAULT_TIMING, type Timing } from '../raft/model/timing.ts';
 import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
 import { readNodeId } from '../raft/request-numbers.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
-import { DEFAULT_TIMING, type Timing } from '../raft/timing.ts';
 import { openDataDirectory, openDataDisk } from './data-directory.ts';
 import { readStartupSettings } from './startup-settings.ts';
 

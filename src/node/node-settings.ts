@@ -16,8 +16,8 @@ import {
 } from '../raft/machine/machine-name.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
+import { DEFAULT_TIMING } from '../raft/model/timing.ts';
 import { NODE_FILE } from '../raft/storage/layout.ts';
-import { DEFAULT_TIMING } from '../raft/timing.ts';
 import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';

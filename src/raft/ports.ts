@@ -11,9 +11,9 @@ import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
+import type { Timeouts } from './model/timing.ts';
 import type { ClientCommand, MembershipRequest, MembershipResult, SeriesResult, TransferResult } from './service.ts';
 import type { LinkStats } from './stats.ts';
-import type { Timeouts } from './timing.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {

@@ -9,6 +9,7 @@ import { SessionMachine } from './machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
+import { deriveTimeouts } from './model/timing.ts';
 import type { Network, OpenedStore } from './ports.ts';
 import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } from './request-numbers.ts';
 import { restoreCore } from './runtime/restore-core.ts';
@@ -43,7 +44,6 @@ import type {
 import { READ_TYPED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
-import { deriveTimeouts } from './timing.ts';
 
 /**
  * A Raft server: runs the consensus core with its storage, state machine and network. Create it, set the initial

@@ -7,7 +7,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { decodeSessionId } from '../../src/raft/model/session-command.ts';
-import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/timing.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
 
 const LEADER = nodeId('13529762455909600464');
 const COMMAND = { command: encodeUtf8('put a 1'), place: undefined };

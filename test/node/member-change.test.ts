@@ -4,7 +4,7 @@ import { createServer, httpPeer, httpTransport, KvMachine } from '../../src/inde
 import { openNode } from '../../src/node/open-node.ts';
 import { readStartupSettings } from '../../src/node/startup-settings.ts';
 import { INDEX_ZERO, nodeId } from '../../src/raft/model/brands.ts';
-import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
+import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a node that joins gets the log and takes commands, and stops when it is removed', async () => {

@@ -12,8 +12,8 @@ import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
+import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
 import type { LogStore } from '../../src/raft/ports.ts';
-import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 
 export type Failpoint = 'learner-added' | 'joint-appended' | 'joint-committed' | 'new-appended' | 'new-committed';
 

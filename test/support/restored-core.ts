@@ -2,8 +2,8 @@ import type { CoreState } from '../../src/raft/core/state.ts';
 import { step } from '../../src/raft/core/step.ts';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../src/raft/model/brands.ts';
 import { listAllMembers } from '../../src/raft/model/configuration.ts';
+import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
 import { restoreCore } from '../../src/raft/runtime/restore-core.ts';
-import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 
 /**
  * Production's core of node 1 in a cluster of nodes 1 to `size`. Its disk holds so many entries of term 1; entries up

@@ -41,7 +41,7 @@ import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machin
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 
 export class ClusterUp extends BaseCommand {
   static override summary = 'Start a local cluster, with one process per node.';

@@ -39,7 +39,7 @@ import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 
 const STDOUT_FD = 1;
 

@@ -13,7 +13,7 @@ import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { NodeOverview } from './overview.ts';
 
 /** The result of probing one address from this host. */

@@ -6,8 +6,8 @@ import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 

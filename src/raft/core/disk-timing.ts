@@ -2,7 +2,7 @@
 // node waits. What counts as a vote or as durable never depends on them.
 
 import type { NodeId } from '../model/brands.ts';
-import { deriveTimeouts } from '../timing.ts';
+import { deriveTimeouts } from '../model/timing.ts';
 import { computeQuorumValue } from './quorum.ts';
 import type { CoreState } from './state.ts';
 

@@ -4,7 +4,7 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, createConfiguration, getQuorumSize, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
-import { deriveTimeouts } from '../timing.ts';
+import { deriveTimeouts } from '../model/timing.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';

@@ -4,9 +4,9 @@ import type { Role } from '../core/effects.ts';
 import type { CoreLimits } from '../core/state.ts';
 import type { NodeId, Term } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
+import type { Timing } from '../model/timing.ts';
 import type { Clock, OpenedStore } from '../ports.ts';
 import type { ProcessUsage } from '../stats.ts';
-import type { Timing } from '../timing.ts';
 
 export interface ServerOptions {
   readonly id: NodeId;

@@ -3,9 +3,9 @@
 import { RaftError } from '../../lib/errors.ts';
 import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
+import { deriveTimeouts, type Timing } from '../model/timing.ts';
 import type { Clock } from '../ports.ts';
 import type { RequestOptions } from '../service.ts';
-import { deriveTimeouts, type Timing } from '../timing.ts';
 
 export interface WaitLimits {
   readonly timeoutMs: number;

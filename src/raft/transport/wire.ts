@@ -2,8 +2,8 @@
 
 import type { Request, Response } from '../core/messages.ts';
 import type { PeerAddress } from '../model/configuration.ts';
+import type { Timeouts } from '../model/timing.ts';
 import type { Hello } from '../ports.ts';
-import type { Timeouts } from '../timing.ts';
 import type { AdmissionProblem } from './admission.ts';
 
 /** A hello (the sender's identity) with a Raft request. If `message` is null, the `WireMessage` is a greeting. */

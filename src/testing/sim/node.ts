@@ -1,8 +1,8 @@
 import type { RaftError } from '../../lib/errors.ts';
 import { type LogIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { Server } from '../../raft/server.ts';
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import type { FakeDisk } from './world/disk.ts';
 
 /** A command that one node applied. */

@@ -1,7 +1,7 @@
 import { createPrng, nextChance, nextInteger, type Prng, pickRandom } from '../../lib/prng.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
 import type { HistoryLimits } from '../../raft/kv/kv-history.ts';
-import type { Timing } from '../../raft/timing.ts';
+import type { Timing } from '../../raft/model/timing.ts';
 import type { SimClusterOptions } from './cluster.ts';
 
 /** The workload of a run's clients. Times are in simulated milliseconds. */

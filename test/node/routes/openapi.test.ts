@@ -8,7 +8,7 @@ import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
+import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
 import { fakeService } from '../../raft/transport/nodes.ts';
 import { eventually } from '../../support/eventually.ts';

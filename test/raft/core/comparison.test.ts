@@ -4,7 +4,7 @@ import { step } from '../../../src/raft/core/step.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
-import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
+import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { restoredCore } from '../../support/restored-core.ts';
 
 /** Whether the core gives candidate 2 its vote, in the next term. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../../src/raft/model/brands.ts';
-import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/timing.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/model/timing.ts';
 import { StreamWire } from '../../../src/raft/transport/stream-wire.ts';
 import type { Dial } from '../../../src/raft/transport/wire.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';

@@ -11,9 +11,9 @@ import {
 } from '../../../net/http/route.ts';
 import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
+import type { Timeouts } from '../../../raft/model/timing.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
-import type { Timeouts } from '../../../raft/timing.ts';
 import type { SendPacket } from '../world/streams.ts';
 
 export interface SimForwardOptions {

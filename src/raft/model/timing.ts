@@ -1,4 +1,4 @@
-import { PEER_TIMEOUT_MS, READY_TIMEOUT_MS, REQUEST_TIMEOUT_MS } from '../lib/limits.ts';
+import { PEER_TIMEOUT_MS, READY_TIMEOUT_MS, REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 
 /** The election and heartbeat timing of a server, in milliseconds. */
 export interface Timing {
