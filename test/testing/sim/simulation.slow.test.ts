@@ -1,4 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { planFaults } from '../../../src/testing/sim/faults/fault-plan.ts';
+import { SLOW_FAULTS } from '../../../src/testing/sim/faults/slow-faults.ts';
+import { generateRunConfig } from '../../../src/testing/sim/run-config.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
 import { seeds } from '../../support/scale.ts';
 
@@ -45,7 +48,10 @@ describe('production nodes under random faults', () => {
     [2_248, 'a learner is far behind', 'restarted'],
     [2_393, 'only the newest log has a change of members', 'restarted'],
   ])('overcome the disaster of seed %i, which once failed: %s', async (seed, _, disaster) => {
-    const report = await simulate({ seed, nodes: 5, durationMs: 8_000, hasDisaster: true });
+    // These seeds reach their situations without slow hosts.
+    const plan = planFaults(seed, 8_000, generateRunConfig(seed, 5).hasUpgrades);
+    const faults = plan.filter(({ kind }) => !(kind in SLOW_FAULTS)).map(({ number }) => number);
+    const report = await simulate({ seed, nodes: 5, durationMs: 8_000, hasDisaster: true, faults });
 
     expect(report).toMatchObject({ violation: undefined, disaster });
   });
