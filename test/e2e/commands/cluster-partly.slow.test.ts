@@ -87,6 +87,6 @@ it('a new cluster has all features even if its first leader was replaced before 
 
   await rm(gate);
 
-  expect(await up.ended).toMatchObject({ code: 0, stderr: expect.stringMatching(/^(Waiting for .*\n?)*$/) });
+  expect(await up.ended).toMatchObject({ code: 0, stderr: '' });
   expect(await cluster.leader()).toMatchObject({ level: LEVEL_MAX });
 });

@@ -13,6 +13,9 @@ const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 /** Ends a command that hangs, shortly before the test times out. */
 const TIMEOUT_MS = 110_000;
 
+/** Whether `cluster up` prints these depends on the speed of the host, so `Ended.stderr` omits them. `line` sees them. */
+const START_NOTES = /^Waiting for .* to (start|follow the leader|elect a leader \(term \d+\))\.\n/gm;
+
 /** How a command ended. */
 export interface Ended {
   readonly code: number | null;
@@ -75,7 +78,7 @@ export function startRaft(args: readonly string[], options: RunOptions = {}): Ru
   child.stderr?.setEncoding('utf8').on('data', (chunk: string) => (stderr += chunk));
   const ended = new Promise<Ended>((resolve, reject) => {
     child.once('error', reject);
-    child.once('close', (code, signal) => resolve({ code, signal, stdout, stderr }));
+    child.once('close', (code, signal) => resolve({ code, signal, stdout, stderr: stderr.replace(START_NOTES, '') }));
   });
   return { child, ended, line: (pattern) => firstLine(child, ended, pattern) };
 }

@@ -1,6 +1,6 @@
 import { it } from 'vitest';
 import { TestCluster } from './cluster-runner.ts';
-import type { RunOptions } from './runner.ts';
+import { type RunOptions, startRaft } from './runner.ts';
 
 const UP = ['cluster', 'up', '--base-port', '0', '--detach'];
 
@@ -10,11 +10,12 @@ function withSyncsOf(ms: number): RunOptions {
 }
 
 it.concurrent('with slow syncs, a cluster says what it waits for, and survives its leader', async ({ expect }) => {
-  await using cluster = await TestCluster.create(undefined, withSyncsOf(550));
+  await using cluster = await TestCluster.create();
 
-  const up = await cluster.run(...UP, '-n', '3');
+  const up = startRaft([...UP, '-n', '3', '--dir', cluster.dir], withSyncsOf(550));
 
-  expect(up).toMatchObject({ code: 0, stderr: expect.stringMatching(/^Waiting for node.* to start\.$/m) });
+  await up.line(/^Waiting for node.* to start\.$/);
+  expect(await up.ended).toMatchObject({ code: 0 });
   await cluster.put({ before: 'yes' });
   await cluster.kill((await cluster.leader()).name);
   await cluster.put({ after: 'yes' });
