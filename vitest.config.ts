@@ -1,3 +1,4 @@
+import { delimiter, join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /** `.ci/run` names a file here, and finds the numbers of the run in it. */
@@ -17,6 +18,7 @@ export default defineConfig({
     disableConsoleIntercept: true,
     maxWorkers: '100%',
     env: {
+      PATH: [join(import.meta.dirname, '.programs/bin'), process.env.PATH].join(delimiter),
       // Some screens and lines show local times.
       TZ: 'UTC',
       // With this variable, each Node process parses all root certificates at startup, which takes 0.2 s of CPU time.
@@ -37,7 +39,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
-          include: ['test/*.test.ts', 'test/!(e2e)/**/*.test.ts'],
+          include: ['test/*.test.ts', 'test/!(e2e|interop)/**/*.test.ts'],
           setupFiles: ['test/support/seed-properties.ts'],
         },
       },
@@ -60,6 +62,10 @@ export default defineConfig({
           include: ['test/e2e/clusters/**/*.test.ts'],
           sequence: { groupOrder: 1 },
         },
+      },
+      {
+        extends: true,
+        test: { ...PATIENT, name: 'interop', include: ['test/interop/**/*.test.ts'], sequence: { groupOrder: 1 } },
       },
     ],
   },
