@@ -1,20 +1,41 @@
 import { delimiter, join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { ResultsReporter } from './test/support/results-reporter.ts';
 
-/** `.ci/run` names a file here, and finds the numbers of the run in it. */
-const REPORT_FILE = process.env.TEST_REPORT_FILE;
+/** Tests that listen or start processes. Each file gets a new worker, so that its clients cannot reach the next test. */
+const WITH_SERVERS = { isolate: true, testTimeout: 300_000 } as const;
 
-/** Ends a test of the built program that hangs, in milliseconds. No test measures time. */
-const PATIENT = { testTimeout: 300_000 } as const;
+/** Stages run in order, so that tests which saturate the processors never cause an election in another test. */
+function defineProject(
+  name: string,
+  stage: number,
+  options: TestProjectInlineConfiguration['test'],
+): TestProjectInlineConfiguration {
+  return { extends: true, test: { name, sequence: { groupOrder: stage }, ...options } };
+}
 
-/**
- * Three projects. `unit` starts no clusters of processes and runs first. `command-line` runs the built program as its user
- * does, and `process` puts clusters under load: they run together, because both leave processors idle while they wait for
- * elections and for processes to start. `npm test` leaves out `*.slow.test.ts` by a flag, which a project with an `exclude`
- * of its own would ignore.
- */
 export default defineConfig({
   test: {
+    // CONTRIBUTING.md says what each project may need.
+    projects: [
+      defineProject('smoke', 1, { ...WITH_SERVERS, include: ['test/e2e/smoke.test.ts'] }),
+      defineProject('unit', 1, {
+        include: ['test/**/*.test.ts'],
+        exclude: ['test/{e2e,interop}/**', '**/*.{stress,integration}.test.ts'],
+        setupFiles: ['test/support/forbid-servers.ts'],
+      }),
+      defineProject('stress', 2, {
+        include: ['test/**/*.stress.test.ts'],
+        setupFiles: ['test/support/forbid-servers.ts'],
+      }),
+      defineProject('integration', 3, { ...WITH_SERVERS, include: ['test/**/*.integration.test.ts'] }),
+      defineProject('load', 4, { ...WITH_SERVERS, include: ['test/e2e/load/*.test.ts'], maxWorkers: 1 }),
+      defineProject('e2e', 5, { ...WITH_SERVERS, include: ['test/e2e/!(load)/**/*.test.ts'] }),
+      defineProject('interop', 6, { ...WITH_SERVERS, include: ['test/interop/**/*.test.ts'] }),
+    ],
+    setupFiles: ['test/support/seed-properties.ts'],
+    reporters: ['default', new ResultsReporter()],
+    coverage: { include: ['src/**/*.{ts,tsx}'], reporter: ['text-summary', 'html', 'json-summary'] },
     disableConsoleIntercept: true,
     maxWorkers: '100%',
     env: {
@@ -33,40 +54,5 @@ export default defineConfig({
     // On a busy machine a second of work takes ten. This only ends what hangs.
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    reporters: REPORT_FILE === undefined ? ['default'] : ['default', ['json', { outputFile: REPORT_FILE }]],
-    projects: [
-      {
-        extends: true,
-        test: {
-          name: 'unit',
-          include: ['test/*.test.ts', 'test/!(e2e|interop)/**/*.test.ts'],
-          setupFiles: ['test/support/seed-properties.ts'],
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...PATIENT,
-          name: 'command-line',
-          include: ['test/e2e/{commands,releases}/**/*.test.ts'],
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...PATIENT,
-          name: 'process',
-          // These tests run clients and load loops in the worker, which must not outlive a failed test.
-          isolate: true,
-          include: ['test/e2e/clusters/**/*.test.ts'],
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: { ...PATIENT, name: 'interop', include: ['test/interop/**/*.test.ts'], sequence: { groupOrder: 1 } },
-      },
-    ],
   },
 });

@@ -1,7 +1,7 @@
 /**
  * Recognizes messages by their wording when they come without an error code: responses from releases up to 0.2.0, and
  * the lines that a node logs. No other code may depend on the wording of a message.
- * test/lib/text/legacy-messages.test.ts checks each matcher against the real sentence.
+ * test/lib/text/legacy-messages.integration.test.ts checks each matcher against the real sentence.
  */
 import type { Denial } from '../denial.ts';
 

@@ -1,4 +1,4 @@
-// The life of a StatefulSet under writes. kubernetes.slow.test.ts runs this program in namespaces of its own. It prints
+// The life of a StatefulSet under writes. kubernetes.test.ts runs this program in namespaces of its own. It prints
 // the name of each step that has passed.
 
 import assert from 'node:assert/strict';

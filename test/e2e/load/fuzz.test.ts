@@ -15,7 +15,7 @@ import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cl
 import { SEED, scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 
-const REPLAY = `Replay with: SEED=${SEED} npx vitest run --project process test/e2e/clusters/fuzz`;
+const REPLAY = `Replay with: SEED=${SEED} npx vitest run test/e2e/load/fuzz`;
 
 const ROUNDS = scaled(6, 40);
 const REQUESTS_PER_ROUND = 250;

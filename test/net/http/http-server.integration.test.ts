@@ -12,7 +12,7 @@ describe.each([
   { name: 'the HTTP server of a node, on a path that clients call often', frequent: { isFrequent: true } },
 ] as const)('$name', ({ frequent }) => {
   /** Quick requests have short bodies, fixed headers, and are not cancelled. */
-  const itWithNode = it.skipIf('isFrequent' in frequent);
+  const itWithNode = 'isFrequent' in frequent ? () => {} : it;
   const { start, connect, post, servers, clients } = postServers(frequent);
 
   it('listens on loopback alone unless it is told otherwise', async () => {

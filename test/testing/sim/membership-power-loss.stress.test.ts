@@ -23,7 +23,7 @@ describe('nodes whose members change while their power fails', () => {
   let changes = 0;
 
   for (const seed of SEEDS) {
-    it(`agree on members and commands: SEED=${seed} npx vitest run --project unit test/testing/sim/membership-power-loss`, async () => {
+    it(`agree on members and commands: SEED=${seed} npx vitest run test/testing/sim/membership-power-loss`, async () => {
       changes += await survives(seed);
     });
   }

@@ -64,7 +64,7 @@ it('a cluster on small disks never runs out of space if its state is small', asy
 });
 
 for (const seed of seeds(2, 100))
-  it(`a cluster with full disks answers reads, and accepts writes again after deletes: SEED=${seed} npx vitest run --project unit test/testing/sim/full-disk`, async () => {
+  it(`a cluster with full disks answers reads, and accepts writes again after deletes: SEED=${seed} npx vitest run test/testing/sim/full-disk`, async () => {
     const { cluster, leader } = await startedCluster({ seed, diskBytes: DISK_BYTES });
     const keys = await fillDisks(cluster, leader, createPrng(`full disk ${seed}`));
     expect(await valueAt(leader, keys[0] ?? '')).toMatch(/^v+$/);

@@ -26,7 +26,7 @@ describe('nodes that come back with an older copy of their data, without it, or 
   const seen = new Set<string>();
 
   for (const seed of SEEDS) {
-    it(`lose no acknowledged write: SEED=${seed} npx vitest run --project unit test/testing/sim/old-copies`, async () => {
+    it(`lose no acknowledged write: SEED=${seed} npx vitest run test/testing/sim/old-copies`, async () => {
       for (const accident of await survives(seed)) seen.add(accident);
     });
   }

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from './cluster-runner.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 
 let cluster: TestCluster;
 

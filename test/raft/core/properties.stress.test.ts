@@ -12,7 +12,7 @@ function walkOrExplain(seed: number): ReturnType<typeof walk> {
   try {
     return walk(seed, STEPS);
   } catch (error) {
-    const again = `SEED=${seed} npx vitest run --project unit test/raft/core/properties.slow.test.ts`;
+    const again = `SEED=${seed} npx vitest run test/raft/core/properties.stress.test.ts`;
     throw new Error(`Seed ${seed}: ${error instanceof Error ? error.message : error}\nAgain: ${again}`, {
       cause: error,
     });
@@ -25,11 +25,11 @@ function transcriptOf(seed: number): string {
   return lines.join('\n');
 }
 
-describe.skipIf(SEED === undefined)('one random walk over a cluster', () => {
-  it(`keeps every property with seed ${SEED}`, () => {
+if (SEED !== undefined) {
+  it(`a random walk over a cluster keeps every property with seed ${SEED}`, () => {
     walkOrExplain(Number(SEED));
   });
-});
+}
 
 describe.skipIf(SEED !== undefined)('random walks over a cluster with every fault that a sandbox knows', () => {
   for (let first = 1; first <= WALKS; first += BATCH) {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER, TestCluster } from '../commands/cluster-runner.ts';
 
 /** Wide enough for each line. */
 const SCREEN = { columns: 400, rows: 24 };

@@ -124,7 +124,7 @@ async function damageNewest(disk: Disk): Promise<void> {
 }
 
 for (const seed of seeds(3, 300))
-  it(`a node that was away returns through a snapshot, even if its power fails again and again: SEED=${seed} npx vitest run --project unit test/testing/sim/snapshots`, async () => {
+  it(`a node that was away returns through a snapshot, even if its power fails again and again: SEED=${seed} npx vitest run test/testing/sim/snapshots`, async () => {
     const prng = createPrng(`snapshots ${seed}`);
     const cluster = snapshotCluster(seed);
     const [away, ...others] = cluster.nodes as [SimNode, ...SimNode[]];

@@ -133,7 +133,8 @@ async function keysAfterRecovery({ survivors: [from] }: RecoveryPlan, directory:
 describe.each([3, 5])('a cluster of %i that has lost a majority', (size) => {
   it.each(seeds(3, 100))('keeps what the plan promises, with seed %i', async (seed) => {
     onTestFailed(
-      () => void process.stderr.write(`SEED=${seed} npx vitest run test/operate/recovery/recovery.slow.test.ts\n`),
+      () =>
+        void process.stderr.write(`SEED=${seed} npx vitest run test/operate/recovery/recovery.integration.test.ts\n`),
     );
     const directory = mkdtempSync(join(tmpdir(), 'raft-test-'));
     const history = new History(directory, seed * size, size);

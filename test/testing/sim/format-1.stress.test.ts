@@ -39,7 +39,7 @@ async function giveFormerData(cluster: SimCluster, node: SimNode): Promise<void>
 }
 
 for (const seed of seeds(5, 300))
-  it(`a cluster of the first release is upgraded, even if the power fails meanwhile: SEED=${seed} npx vitest run --project unit test/testing/sim/format-1`, async () => {
+  it(`a cluster of the first release is upgraded, even if the power fails meanwhile: SEED=${seed} npx vitest run test/testing/sim/format-1`, async () => {
     const prng = createPrng(`format 1 ${seed}`);
     const cluster = new SimCluster({
       seed,

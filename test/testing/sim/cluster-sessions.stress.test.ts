@@ -18,7 +18,7 @@ const TRY_MS = 400;
 
 describe('clients with sessions, of five nodes whose power fails', () => {
   for (const seed of SEEDS) {
-    it(`have each command applied once: SEED=${seed} npx vitest run --project unit test/testing/sim/cluster-sessions`, async () => {
+    it(`have each command applied once: SEED=${seed} npx vitest run test/testing/sim/cluster-sessions`, async () => {
       const { cluster, counters } = await countThroughPowerLosses(seed);
       const counted = counters.reduce((sum, counter) => sum + counter.acknowledged, 0);
       expect(counters.flatMap(({ surprises }) => surprises)).toEqual([]);

@@ -93,7 +93,7 @@ async function logOf({ dataDir }: Node): Promise<readonly unknown[]> {
 it('answers and applies the same with and without the quick way, whatever arrives in whatever packets', {
   timeout: 1_800_000,
 }, async () => {
-  onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project unit quick-and-node\n`));
+  onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run quick-and-node\n`));
   const quick = await startNode(true);
   const node = await startNode(false);
   const { term, lastIndex } = quick.server.status();

@@ -96,7 +96,7 @@ function complaintAbout(request: FuzzRequest, { responses }: RawOutcome, { who, 
 }
 
 it('nobody reads or writes more than the own role allows, whatever is forged', async () => {
-  onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project process intruders\n`));
+  onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run intruders\n`));
   const authority = await CertificateAuthority.create(temporaryDirectory());
   const cluster = await RealCluster.start(3, authority, { flags: TIMING_FLAGS });
   const writers = Writers.start(cluster, 2);

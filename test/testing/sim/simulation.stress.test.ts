@@ -29,7 +29,7 @@ describe('production nodes under random faults', () => {
     [24_302, 'a node is taken for an older copy while it installs a snapshot'],
     [24_443, 'most of the majority runs a release that is too old'],
     [24_499, 'clients write faster than one entry per request can follow'],
-    [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.slow.test.ts'],
+    [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.stress.test.ts'],
     [31_959, 'the same'],
     [53_234, 'a learner with the newest log blocks the leader that began to promote it'],
     [63_084, 'the only voter has cut an entry that a learner has'],
@@ -61,18 +61,5 @@ describe('production nodes under random faults', () => {
 
     expect(violation).toBeUndefined();
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
-  });
-
-  it('do the same again with the same seed, and something else with another one', async () => {
-    const options = { seed: 7, nodes: 3, durationMs: 5_000 };
-    const [first, second, other] = [
-      await simulate(options),
-      await simulate(options),
-      await simulate({ ...options, seed: 8 }),
-    ];
-
-    expect(second.transcript).toEqual(first.transcript);
-    expect(second.hash).toBe(first.hash);
-    expect(other.hash).not.toBe(first.hash);
   });
 });

@@ -55,7 +55,7 @@ it('logs and data directories of any bytes at all break none of the tools', {
 }, async () => {
   const { why, seed, cases } = await runCases(SEED, CASES);
   if (why !== undefined) {
-    const again = `SEED=${seed} npx vitest run --project unit test/inspect/any-bytes.slow.test.ts`;
+    const again = `SEED=${seed} npx vitest run test/inspect/any-bytes.stress.test.ts`;
     throw new Error(`Seed ${seed}: ${why}\nAgain: ${again}`);
   }
   expect(cases).toBe(CASES);

@@ -20,7 +20,7 @@ const SETTLE_MS_MAX = 30_000;
 
 describe('five nodes whose power fails all at once', () => {
   for (const seed of SEEDS) {
-    it(`lose no acknowledged write: SEED=${seed} npx vitest run --project unit test/testing/sim/cluster-power-loss`, async () => {
+    it(`lose no acknowledged write: SEED=${seed} npx vitest run test/testing/sim/cluster-power-loss`, async () => {
       await survivesPowerLoss(seed);
     });
   }

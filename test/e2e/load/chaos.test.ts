@@ -2,8 +2,8 @@ import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } fro
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLUSTER_FILE } from '../../../src/operate/local/names.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
-import { raft } from './runner.ts';
+import { eventually, TestCluster } from '../commands/cluster-runner.ts';
+import { raft } from '../commands/runner.ts';
 
 let cluster: TestCluster;
 

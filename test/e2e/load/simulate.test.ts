@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from '../commands/runner.ts';
 
 it('runs seeds in several processes, and the report of each is the same in one', async () => {
   const args = ['simulate', '--seeds', '1..3', '--nodes', '3', '--duration', '3', '--json'];
