@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { postToServer } from '../../src/client/transport/http-request.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
-import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 import { HttpAgents } from '../../src/net/http/agents.ts';
 import { HEADERS, PATHS } from '../../src/net/http/paths.ts';
@@ -60,7 +59,7 @@ async function reserve(): Promise<number> {
   return await eventually('node 2 is reserved', async () => {
     await client.finishUpgrade();
     const { index } = await client.reserveStop({ id: nodeId('2'), ttlMs: 600_000, owner: 'boss' });
-    return requirePresent(index ?? undefined, 'a reservation');
+    return index ?? undefined;
   }).finally(() => client.close());
 }
 
@@ -68,13 +67,13 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
   /** Asks again if the leader changes. */
   function send(role: Role, path: string, body: string | Uint8Array, headers = {}): Promise<string> {
     return eventually('a node answers', async () => {
-      const url = requirePresent(urls[servers.findIndex((server) => server.status().role === nodeRole)], nodeRole);
+      const url = urls[servers.findIndex((server) => server.status().role === nodeRole)];
+      if (url === undefined) return undefined;
       const agents = new HttpAgents({}, credentials.get(role));
       const exchange = await postToServer(agents, url, { path, body: toBytes(body), headers, timeoutMs: 30_000 }, {});
       agents.destroy();
       const answer = exchange.type === 'answered' ? decodeUtf8(exchange.body) : 'unreachable';
-      expect(answer).not.toMatch(/no-leader|not-leader|unreachable|outcome-unknown/);
-      return answer;
+      return /no-leader|not-leader|unreachable|outcome-unknown/.test(answer) ? undefined : answer;
     });
   }
 

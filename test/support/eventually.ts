@@ -1,8 +1,13 @@
+import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
+
 const POLL_MS = 10;
 
+/** No election, restart or slow host excuses these. */
+const WRONG_CODES: readonly RaftErrorCode[] = ['bad-request', 'machine-error', 'damaged', 'disk-failed', 'unexpected'];
+
 /**
- * Asks again until `attempt` gives something, and gives that. Throws where `withinMs` pass first, with the last error:
- * a limit for a test that would otherwise hang, not a time that it waits.
+ * Repeats `attempt` until it returns a value. An error means "not yet", unless it shows a wrong answer, such as a failed
+ * `expect`: a right answer later must not hide that. `withinMs` only ends a test that hangs.
  */
 export async function eventually<T>(
   what: string,
@@ -17,9 +22,15 @@ export async function eventually<T>(
       if (value !== undefined) return value;
       lastError = undefined;
     } catch (error) {
+      if (isWrongAnswer(error)) throw error;
       lastError = error;
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   throw new Error(`It never came to pass within ${withinMs} ms: ${what}`, { cause: lastError });
+}
+
+function isWrongAnswer(error: unknown): boolean {
+  if (error instanceof RaftError) return WRONG_CODES.includes(error.code);
+  return error instanceof Error && ['AssertionError', 'AssertionFailure'].includes(error.name);
 }

@@ -23,9 +23,11 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   const named = await cluster.run('cluster', 'start', 'node3');
   const start = await cluster.run('cluster', 'start');
   // On a busy machine, the leader may be too slow for a single status request.
-  await expect
-    .poll(() => statesOf(cluster), { timeout: 60_000 })
-    .toEqual(['node1 running', 'node2 running', 'node3 removed', 'reader removed']);
+  await eventually('both are shown as removed', async () => {
+    const states = (await statesOf(cluster)).join();
+    expect(states).toMatch(/^node1 running,node2 running,node3 (removed|stopped),reader (removed|stopped)$/);
+    return !states.includes('stopped');
+  });
   const pause = await cluster.run('cluster', 'pause', 'node3');
   await cluster.kill('node2');
   await eventually('node1 knows no leader', async () => (await cluster.status('node1'))?.leaderId === null);

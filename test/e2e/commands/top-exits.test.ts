@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, topOf } from './top-terminal.ts';
-
-const PATIENTLY = { timeout: 60_000 };
 
 let cluster: TestCluster;
 
@@ -34,13 +33,20 @@ describe('raft top', () => {
   });
 
   it('prints one frame without a terminal, or the same data as JSON', async () => {
-    // On a busy machine, a single frame may show a node as unresponsive.
-    await expect
-      .poll(() => cluster.run('top', '--once'), PATIENTLY)
-      .toMatchObject({ code: 0, stdout: expect.stringMatching(/^Writes are accepted\./) });
-    await expect
-      .poll(async () => JSON.parse((await cluster.run('top', '--once', '--json')).stdout), PATIENTLY)
-      .toMatchObject({ canWrite: true, toleratedFailures: 1, nodes: [{}, {}, {}] });
+    // On a busy machine, a single frame may show a node as unresponsive, but never as down.
+    await eventually('the frame shows a healthy cluster', async () => {
+      const { code, stdout } = await cluster.run('top', '--once');
+      expect(stdout).toMatch(/node1.*node2.*node3/s);
+      expect(stdout).not.toMatch(/node\d +down/);
+      return code === 0 && stdout.startsWith('Writes are accepted.');
+    });
+    await eventually('the JSON shows a healthy cluster', async () => {
+      const overview: ClusterOverview = JSON.parse((await cluster.run('top', '--once', '--json')).stdout);
+      const states = overview.nodes.map(({ state }) => state);
+      expect(states).toEqual(Array(3).fill(expect.stringMatching(/^(running|silent)$/)));
+      expect(overview.toleratedFailures ?? 0).toBeLessThanOrEqual(1);
+      return overview.canWrite && overview.toleratedFailures === 1;
+    });
   });
 
   it('shows which node a membership change waits for', async () => {

@@ -36,6 +36,8 @@ function linesOf(output: string): readonly string[] {
     .map((line) => line.trim());
 }
 
+const listDownNodes = (status: string) => status.match(/^node\d(?= +down )/gm) ?? [];
+
 /** Runs a step in a shell, and compares its exit code and output with the tutorial's. */
 async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Record<string, string>>): Promise<void> {
   // The default ports may be in use.
@@ -49,6 +51,8 @@ async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Reco
     all: true,
     reject: false,
   });
+  // A slow host does not excuse this, so it fails the test even if the step is repeated.
+  if (line.startsWith('raft status')) expect.soft(listDownNodes(all), all).toEqual(listDownNodes(output ?? ''));
   const [, documented = '0'] = TUTORIAL.split(`\`${line}\` then exits with code `);
   expect(exitCode, `${line}\n${all}`).toBe(Number.parseInt(documented, 10));
   if (output === undefined) return;

@@ -71,6 +71,7 @@ async function put(cluster: RealCluster, value: string, url?: string): Promise<v
   await eventually(`${value} is acknowledged`, async () => {
     if (url === undefined) return await cluster.client.command(Buffer.from(body));
     const response = await fetch(`${url}/raft/command`, { method: 'POST', body });
+    expect([200, 421, 502, 503, 504]).toContain(response.status);
     return response.ok ? true : undefined;
   });
 }

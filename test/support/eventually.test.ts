@@ -1,0 +1,21 @@
+import { expect, it, vi } from 'vitest';
+import { assert } from '../../src/lib/assert.ts';
+import { RaftError } from '../../src/lib/errors.ts';
+import { eventually } from './eventually.ts';
+
+const answerAfter = (first: () => unknown) => vi.fn().mockImplementationOnce(first).mockReturnValue('right');
+
+it.each([
+  ['no answer', () => undefined],
+  ['an election', () => Promise.reject(new RaftError('no-leader', 'Wait.'))],
+])('asks again after %s', async (_, first) => {
+  expect(await eventually('it answers', answerAfter(first))).toBe('right');
+});
+
+it.each([
+  ['a failed expectation', () => expect('wrong').toBe('right')],
+  ['a broken invariant', () => assert(false, 'wrong')],
+  ['an internal error of a node', () => Promise.reject(new RaftError('unexpected', 'wrong'))],
+])('does not let a right answer hide %s', async (_, first) => {
+  await expect(eventually('it answers', answerAfter(first))).rejects.toThrow('wrong');
+});
