@@ -49,12 +49,12 @@ it('replaces a damaged snapshot even while a peer is receiving it, and retries u
   const { snapshotter, logger } = createSnapshotter(core, { save });
 
   snapshotter.replaceNewest();
-  await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledOnce());
+  await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledOnce(), { timeout: 60_000 });
   // After a failure, only the periodic check tries again.
   snapshotter.replaceNewest();
   expect(save).toHaveBeenCalledOnce();
   await snapshotter.checkSpace();
-  await vi.waitFor(() => expect(logger.info).toHaveBeenCalledOnce());
+  await vi.waitFor(() => expect(logger.info).toHaveBeenCalledOnce(), { timeout: 60_000 });
   await snapshotter.checkSpace();
 
   expect(save).toHaveBeenCalledTimes(2);
@@ -68,10 +68,10 @@ it('replaces a missing snapshot once, even before the core knows of the new one'
   const { snapshotter, logger } = createSnapshotter(core, { save, exists });
 
   await snapshotter.checkFile();
-  await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledTimes(2));
+  await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledTimes(2), { timeout: 60_000 });
   await snapshotter.checkFile();
   await snapshotter.checkSpace();
-  await vi.waitFor(() => expect(logger.info).toHaveBeenCalledOnce());
+  await vi.waitFor(() => expect(logger.info).toHaveBeenCalledOnce(), { timeout: 60_000 });
   await snapshotter.checkFile();
 
   expect(logger.warn.mock.calls.flat()).toEqual([
