@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { selectBlockedLinks, setLinkFaults } from '../../../src/operate/local/link-faults.ts';
+import { requireProgram } from '../../support/programs.ts';
 import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
@@ -65,13 +66,12 @@ it('raft status names two followers that do not reach each other, and promises n
   await printed(cluster, /^Writes are accepted\. 1 of 3 nodes can fail\.$/m);
 });
 
-const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
-
-it.skipIf(!hasPrlimit)('raft status knows that a leader which takes no new connections still leads', async () => {
+it('raft status knows that a leader which takes no new connections still leads', async (context) => {
+  const prlimit = requireProgram('prlimit', context);
   await using cluster = await TestCluster.up(3, STEADY_LEADER);
   const { name, pid } = await cluster.leader();
   const limit = readdirSync(`/proc/${pid}/fd`).length + 3;
-  execFileSync('prlimit', [`--nofile=${limit}:${limit}`, '--pid', String(pid)]);
+  execFileSync(prlimit, [`--nofile=${limit}:${limit}`, '--pid', String(pid)]);
   const { port, hostname } = new URL((await cluster.node(name)).url);
   const sockets = new Set<Socket>();
   let isOver = false;

@@ -1,14 +1,14 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type RaftError, toRaftError } from '../../../src/lib/errors.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
+import { requireProgram } from '../../support/programs.ts';
 
-const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 const SECRET = { cipher: 'aes-256-cbc', passphrase: 'secret' } as const;
 
 let directory: string;
@@ -109,7 +109,8 @@ describe('the mistake is named', () => {
   });
 });
 
-describe.skipIf(!hasOpenssl)('the command that is suggested mends it (needs openssl)', () => {
+describe('the command that is suggested mends it', () => {
+  beforeEach((context) => void requireProgram('openssl', context));
   const openssl = (...args: readonly string[]): Buffer => execFileSync('openssl', args);
   /** Which files are needed beside the wrong one. */
   const rest = { key: ['ann.crt', 'ca.crt'], certificate: ['ann.key', 'ca.crt'], both: ['ca.crt'] };

@@ -4,10 +4,11 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
+import { requireProgram } from '../../../support/programs.ts';
 import { readForeign } from '../../../support/read-foreign.ts';
 import { TempDir } from '../../temp-dir.ts';
 
@@ -63,6 +64,9 @@ async function verifyChanged(fixture: string, change: Change = () => {}) {
 function paste(line: string | undefined, env: Readonly<Record<string, string>> = {}): void {
   spawnSync('sh', ['-c', line ?? ''], { env: { PATH: process.env.PATH, ...env } });
 }
+
+// The printed repairs are for Linux servers.
+beforeEach((context) => void requireProgram('flock', context));
 
 describe('Nomad', () => {
   it.each<[string, Change]>([

@@ -15,6 +15,7 @@ import {
 } from '../../../../src/inspect/systems/etcd/member-files.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
+import { requireProgram } from '../../../support/programs.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { TempDir } from '../../temp-dir.ts';
 
@@ -198,11 +199,12 @@ describe('a member with a damaged database', () => {
     expect(existsSync(join(root.path, 'etc/kubernetes/manifests/etcd.yaml'))).toBe(true);
   });
 
-  it.runIf(process.platform === 'linux')('is repaired only once, and not while its log is locked', async () => {
+  it('is repaired only once, and not while its log is locked', async (context) => {
+    const flock = requireProgram('flock', context);
     await using root = await TempDir.make();
     const block = (await advise(root, 'no-snap-3.6')).split(/^\S.*/m)[1]?.replace('timeout 30', 'timeout 1') ?? '';
     const wal = join(root.path, 'var/lib/etcd', WAL);
-    expect(spawnSync('flock', [wal, 'bash', '-c', block]).status).toBe(124);
+    expect(spawnSync(flock, [wal, 'bash', '-c', block]).status).toBe(124);
     expect(spawnSync('bash', ['-c', block], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
     expect(spawnSync('bash', ['-c', block]).stdout.toString()).toContain('have already run');
     expect(existsSync(join(root.path, 'etc/kubernetes/manifests/etcd.yaml'))).toBe(true);
