@@ -1,19 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
-import { toSlashPath } from '../src/lib/sys/platform/files.ts';
 import { fasterInk } from './bundle-ink.ts';
-import { mergeChunks } from './merge-chunks.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
-
-/** The entry points whose chunks are merged. Most other commands need nearly the same code as one of these. */
-const ANCHORS = [
-  // This one runs before oclif is loaded, so they must not share a chunk.
-  'cli/io/standard-streams',
-  'cli/main',
-  ...['status', 'top', 'kv/get', 'node/run', 'cluster/logs', 'log/inspect', 'log/verify'].map((id) => `commands/${id}`),
-];
 
 /**
  * Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
@@ -60,33 +50,13 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     logLevel: 'warning',
     plugins: [fileCompletion, plainSorting, fasterInk, ...plugins],
   });
-  const files = new Map(
-    outputFiles.map(({ path, text }) => {
-      const code = dropRedundantImports(text, toSlashPath(relative(ROOT, path)), metafile);
-      return [path, /\btypeof require\b/.test(code) ? DEFINE_REQUIRE + code : code];
-    }),
-  );
-  const anchors = ANCHORS.map((name) => join(outdir, `${name}.js`));
-  for (const [path, code] of await mergeChunks(files, anchors, join(outdir, 'index.js'))) {
+  for (const { path, text } of outputFiles) {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, code);
+    writeFileSync(path, /\btypeof require\b/.test(text) ? DEFINE_REQUIRE + text : text);
   }
   // For each import, Node searches upward for the module type. Finding it beside the chunks speeds up every start.
   writeFileSync(join(outdir, 'chunks/package.json'), '{ "type": "module" }\n');
   return metafile;
-}
-
-/**
- * esbuild makes an entry point import every chunk that it needs, even those that another chunk already imports. Node
- * resolves each import separately, which adds up at every start.
- */
-function dropRedundantImports(code: string, path: string, { outputs }: Metafile): string {
-  const listImports = (file: string) =>
-    (outputs[file]?.imports ?? []).filter(({ kind }) => kind === 'import-statement').map((each) => each.path);
-  const indirect = new Set(listImports(path).flatMap(listImports));
-  return code.replace(/^import "(\.[^"]+)";\n/gm, (statement, target) =>
-    indirect.has(posix.join(dirname(path), target)) ? '' : statement,
-  );
 }
 
 /**
