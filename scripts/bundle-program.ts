@@ -48,7 +48,7 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     metafile: true,
     write: false,
     logLevel: 'warning',
-    plugins: [fileCompletion, plainSorting, fasterInk, ...plugins],
+    plugins: [fileCompletion, fasterInk, ...plugins],
   });
   for (const { path, text } of outputFiles) {
     mkdirSync(dirname(path), { recursive: true });
@@ -70,19 +70,6 @@ const fileCompletion: Plugin = {
       const [before, after, ...more] = readFileSync(path, 'utf8').split('\ncomplete -F ');
       if (after === undefined || more.length > 0) throw new Error(`${path} has changed: see fileCompletion`);
       return { contents: `${before}\ncomplete -o bashdefault -o default -F ${after}` };
-    });
-  },
-};
-
-/** oclif sorts the commands with `localeCompare`, which first loads Unicode tables. Our command names are ASCII. */
-const plainSorting: Plugin = {
-  name: 'plain-sorting',
-  setup({ onLoad }) {
-    onLoad({ filter: /@oclif[\\/]core[\\/]lib[\\/]config[\\/]plugin\.js$/ }, ({ path }) => {
-      const original = readFileSync(path, 'utf8');
-      const contents = original.replace('a.id.localeCompare(b.id)', '(a.id < b.id ? -1 : 1)');
-      if (contents === original) throw new Error(`${path} has changed: see plainSorting`);
-      return { contents };
     });
   },
 };
