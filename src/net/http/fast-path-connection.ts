@@ -3,7 +3,6 @@
 
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { Readable } from 'node:stream';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import type { Caller } from '../tls/roles.ts';
 import type { FastPathRequest, FastPathRoute, RouteResponse } from './route.ts';
@@ -77,12 +76,6 @@ export class FastPathConnection {
     this.#socket = socket;
     this.#callbacks = callbacks;
     socket.on('data', this.#onData);
-    // Node.js calls `push` with each chunk that it reads. Overriding it to serve a complete request at once skips the
-    // stream machinery and saves 1 µs. Any other chunk reaches `#onData`, so this stays correct even if Node.js stops
-    // calling `push`.
-    socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean =>
-      (chunk instanceof Buffer && !this.#isBusy && socket.readableLength === 0 && this.#tryServe(chunk)) ||
-      Readable.prototype.push.call(socket, chunk, encoding);
     socket.on('error', ignore);
     socket.on('end', this.#onClientEnd);
   }
@@ -103,9 +96,8 @@ export class FastPathConnection {
     this.#socket.unshift(chunk);
   };
 
-  /** Serves a chunk and returns true if it is exactly one simple request and the socket is still writable. */
+  /** Serves a chunk and returns true if it is exactly one simple request. */
   #tryServe(chunk: Buffer): boolean {
-    if (!this.#socket.writable) return false;
     const head = this.#findHead(chunk);
     if (head === undefined || chunk.length !== head.text.length + head.block.bodyBytes) return false;
     this.#currentHead = head;
@@ -179,7 +171,6 @@ export class FastPathConnection {
   };
 
   #fallBackToNodeHttp(bytes: Uint8Array): void {
-    this.#socket.push = Readable.prototype.push;
     this.#socket.off('data', this.#onData);
     this.#socket.off('error', ignore);
     this.#socket.off('end', this.#onClientEnd);
