@@ -1,9 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
-import { fasterInk } from './bundle-ink.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
+
+const INK_GRID = 'scripts/ink-output.ts';
 
 /**
  * Dependencies that are CommonJS require Node's own modules, so the base path does not matter. It is not
@@ -48,8 +49,9 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     metafile: true,
     write: false,
     logLevel: 'warning',
-    plugins: [fileCompletion, fasterInk, ...plugins],
+    plugins: [fileCompletion, inkGridAlias, ...plugins],
   });
+  if (!(INK_GRID in metafile.inputs)) throw new Error('Ink no longer imports ./output.js: see inkGridAlias');
   for (const { path, text } of outputFiles) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, /\btypeof require\b/.test(text) ? DEFINE_REQUIRE + text : text);
@@ -71,5 +73,18 @@ const fileCompletion: Plugin = {
       if (after === undefined || more.length > 0) throw new Error(`${path} has changed: see fileCompletion`);
       return { contents: `${before}\ncomplete -o bashdefault -o default -F ${after}` };
     });
+  },
+};
+
+/**
+ * Resolves Ink's cell grid to our faster one, as vitest.config.ts does for the tests. esbuild's `alias` option takes only
+ * package names.
+ */
+const inkGridAlias: Plugin = {
+  name: 'ink-grid-alias',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/output\.js$/ }, ({ resolveDir }) =>
+      resolveDir.endsWith(join('node_modules', 'ink', 'build')) ? { path: join(ROOT, INK_GRID) } : undefined,
+    );
   },
 };

@@ -1,5 +1,6 @@
-// Replaces Ink's `Output`, the grid of cells that a frame is drawn into, in the bundle. The original creates an object
-// and a list of styles for each cell. This one supports only what the views use: no clipping, and properly nested styles.
+// Replaces Ink's `Output`, the grid of cells that a frame is drawn into, in the bundle and in the tests. The original
+// creates an object and a list of styles for each cell. This one supports only what the views use: no clipping, and
+// properly nested styles.
 
 import { measureText, SINGLE_WIDTH_TEXT } from '../src/cli/tui/screen/text-width.ts';
 
@@ -18,7 +19,8 @@ interface Row {
 
 type Transformer = (line: string, index: number) => string;
 
-export class Output {
+// biome-ignore lint/style/noDefaultExport: Ink imports its grid as a default export.
+export default class Output {
   readonly #rows: readonly Row[];
 
   constructor({ width, height }: { readonly width: number; readonly height: number }) {

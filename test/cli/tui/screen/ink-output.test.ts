@@ -1,11 +1,14 @@
-// The bundle draws frames with its own `Output`, while the sources use Ink's. Both must show the same screen.
+// An alias replaces Ink's `Output` with our own. Both must show the same screen.
 
 import xterm from '@xterm/headless';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { createElement } from 'react';
+import { expect, it, vi } from 'vitest';
 import InkOutput from '../../../../node_modules/ink/build/output.js';
-import { Output } from '../../../../scripts/ink-output.ts';
+import Output from '../../../../scripts/ink-output.ts';
 import { STYLE_CODES, toAnsiText } from '../../../../src/cli/tui/screen/ansi-styles.ts';
+import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
+import { Screen } from '../../../../src/cli/tui/screen/components.tsx';
 import { type Line, line, type Style, span } from '../../../../src/cli/tui/screen/line.ts';
 
 const WIDTH = 60;
@@ -46,6 +49,12 @@ function createLines(...characters: readonly string[]): fc.Arbitrary<Line> {
     { maxLength: 4 },
   );
 }
+
+it('is the grid that the screens of the tests are drawn with', () => {
+  using get = vi.spyOn(Output.prototype, 'get');
+  renderRows(createElement(Screen, { size: { columns: WIDTH, rows: 10 }, status: line('keys') }), WIDTH);
+  expect(get).toHaveBeenCalled();
+});
 
 it('draws styled lines over each other as Ink does', async () => {
   const writes = fc.array(fc.tuple(fc.nat(15), createLines('a', ' ', '─', '…', 'e\u0301')), { maxLength: 4 });
