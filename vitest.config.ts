@@ -15,6 +15,8 @@ function defineProject(
 }
 
 export default defineConfig({
+  // Vite would warn about each file of Ink, whose source maps name files that are not published.
+  logLevel: 'error',
   test: {
     // CONTRIBUTING.md says what each project may need.
     projects: [
@@ -36,6 +38,9 @@ export default defineConfig({
     setupFiles: ['test/support/seed-properties.ts'],
     reporters: ['default', new ResultsReporter()],
     coverage: { include: ['src/**/*.{ts,tsx}'], reporter: ['text-summary', 'html', 'json-summary'] },
+    // Screens are drawn with the same cell grid as in the bundle. An alias applies only to packages that are inlined.
+    alias: { './output.js': join(import.meta.dirname, 'scripts/ink-output.ts') },
+    server: { deps: { inline: [/\/node_modules\/ink\//] } },
     disableConsoleIntercept: true,
     maxWorkers: '100%',
     env: {
