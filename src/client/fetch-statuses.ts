@@ -1,5 +1,5 @@
-import { createClient } from './client.ts';
 import type { ClientOptions } from './client-types.ts';
+import { createLightClient } from './http-client.ts';
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';
 
@@ -11,7 +11,7 @@ export async function fetchServerReports(
   { credentials, clusterId }: ClusterAccess,
 ): Promise<readonly ServerReport[]> {
   if (urls.length === 0) return [];
-  const client = createClient({ servers: urls, credentials, clusterId });
+  const client = createLightClient({ servers: urls, credentials, clusterId });
   try {
     return await client.statusAll();
   } finally {

@@ -3,7 +3,7 @@ import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { countFlag, integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
-import { requireMachine } from '../client/client.ts';
+import { requireMachine } from '../client/http-client.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';

@@ -1,5 +1,5 @@
-import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
+import { createLightClient } from '../client/http-client.ts';
 import { buildMembershipRequest, getStableMembership, planSetMember } from '../client/protocol/membership-plan.ts';
 import type { MemberStatus, NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
@@ -52,7 +52,7 @@ export async function fetchClusterStatus(
   machine: string,
   credentials: Credentials | undefined,
 ): Promise<NodeStatus> {
-  const client = createClient({ servers, credentials, serverTimeoutMs: CLIENT_TIMEOUT_MS });
+  const client = createLightClient({ servers, credentials, serverTimeoutMs: CLIENT_TIMEOUT_MS });
   const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
   try {
     for (;;) {
@@ -99,7 +99,7 @@ export async function joinCluster(
     context.logger.info(`waiting to be added: raft config add ${self.url} ${flags}`);
     return;
   }
-  const client = createClient({ servers, credentials: context.credentials });
+  const client = createLightClient({ servers, credentials: context.credentials });
   const joiner = new ClusterJoiner(client, { servers, part }, self, context);
   try {
     const result = await retryJoin(joiner, context);

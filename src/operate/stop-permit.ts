@@ -5,9 +5,9 @@ import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fetchClusterView, requireKnownNode, requireLeader, toClientOptions } from '../client/admin/cluster-view.ts';
-import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { isTransientClusterError } from '../client/coordination/kv-connection.ts';
+import { createLightClient } from '../client/http-client.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
@@ -115,7 +115,7 @@ async function runWithStopContext<T>(
   if (clusterView.membersSource === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
   const canReserve = !isUserMachine(clusterView.membersSource?.machine ?? 'kv');
-  using client = createClient(toClientOptions(clusterView));
+  using client = createLightClient(toClientOptions(clusterView));
   return await action({ targetCluster, client, id, name: name ?? id, canReserve });
 }
 

@@ -6,8 +6,8 @@ import {
   requireLeader,
   toClientOptions,
 } from '../client/admin/cluster-view.ts';
-import { createClient } from '../client/client.ts';
 import type { Leader } from '../client/client-types.ts';
+import { createLightClient } from '../client/http-client.ts';
 import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
@@ -30,7 +30,7 @@ export async function transferLeadership(
     (view.unresponsiveLeaderId === undefined ? undefined : view.membersSource) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId, targetCluster);
-  using client = createClient({ ...toClientOptions(view), timeoutMs });
+  using client = createLightClient({ ...toClientOptions(view), timeoutMs });
   await client.transferLeadership(targetId);
   return await client.leader();
 }

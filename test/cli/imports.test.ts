@@ -27,10 +27,12 @@ describe('a command', () => {
     for (const name of names) {
       const imports = await importsOf(join(COMMANDS, name), new Set());
       expect(imports.has('@oclif/core/command'), name).toBe(true);
+      // `raft chaos` always runs the library's client, which it tests along with the cluster.
+      const expected = name === 'chaos.ts' ? ['undici'] : [];
       expect(
         SLOW.filter((slow) => imports.has(slow)),
         name,
-      ).toEqual([]);
+      ).toEqual(expected);
     }
   });
 

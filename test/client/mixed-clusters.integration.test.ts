@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
+import { createLightClient } from '../../src/client/http-client.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 
@@ -39,4 +40,24 @@ it('a new client waits for a slower server before it writes to the majority', as
   using client = createClient({ servers, timeoutMs: 60_000, serverTimeoutMs: 60_000 });
 
   await expect(client.command('put a 1')).rejects.toMatchObject({ code: 'configuration' });
+});
+
+it.for([
+  ['undici', createClient],
+  ['node:http', createLightClient],
+] as const)("ignores a response from another cluster at the leader's address (%s)", async ([, create]) => {
+  const leader = await startLeader('cluster-a');
+  const responders = ['cluster-b', 'cluster-a'];
+  const proxy = createServer(async (request, response) => {
+    const isQuery = request.method === 'POST';
+    const clusterId = isQuery ? responders.shift() : 'cluster-a';
+    const body = isQuery ? clusterId : await (await fetch(`${leader}${request.url}`)).text();
+    response.writeHead(200, { 'raft-cluster-id': clusterId }).end(body);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  closing.push(() => proxy.close());
+  const servers = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  using client = create({ servers, timeoutMs: 60_000, serverTimeoutMs: 60_000 });
+
+  expect(new TextDecoder().decode(await client.query('get a'))).toBe('cluster-a');
 });

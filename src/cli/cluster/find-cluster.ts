@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { parseNodeUrls } from '../../client/addresses.ts';
-import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { createLightClient } from '../../client/http-client.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
@@ -56,6 +56,6 @@ export async function withClient<T>(
 ): Promise<T> {
   const { servers, credentials, clusterId } = await findCluster(flags);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
-  using client = createClient({ servers, credentials, clusterId, timeoutMs });
+  using client = createLightClient({ servers, credentials, clusterId, timeoutMs });
   return await use(client);
 }

@@ -1,7 +1,7 @@
 // Prepares the responses of any state machine for `raft command` and `raft query`.
 
-import { getClusterMachineName } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { getClusterMachineName } from '../../client/http-client.ts';
 import { findKvErrorMessage } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';

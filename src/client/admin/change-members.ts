@@ -5,8 +5,8 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { MembershipRequest, MembershipResult } from '../../raft/service.ts';
-import { createClient } from '../client.ts';
 import type { RaftClient } from '../client-types.ts';
+import { createLightClient } from '../http-client.ts';
 import type { Membership } from '../protocol/membership-plan.ts';
 import type { MemberStatus, NodeStatus } from '../protocol/schema.ts';
 import {
@@ -95,7 +95,7 @@ async function attemptChange(
     return { index: leader.configuration.index, isChanged: false, members, view };
   const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
-  const client = createClient({ ...toClientOptions(view), timeoutMs });
+  const client = createLightClient({ ...toClientOptions(view), timeoutMs });
   const send = (change: MembershipRequest) => {
     const run = () => client.changeConfiguration(change, { timeoutMs });
     return change.isDryRun ? run() : withProgress(client, view, run);

@@ -178,8 +178,8 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
   async #raiseLevel(cluster: Cluster, { level, levelMax }: NodeStatus): Promise<void> {
     if (level === levelMax) return;
     const { signal } = this.#stopController;
-    const { createClient } = await import('../../client/client.ts');
-    using client = createClient(toTargetCluster(cluster));
+    const { createLightClient } = await import('../../client/http-client.ts');
+    using client = createLightClient(toTargetCluster(cluster));
     try {
       await client.finishUpgrade({ signal, timeoutMs: computeStartTimeoutMs(cluster) });
     } catch (error) {

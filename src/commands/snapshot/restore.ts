@@ -17,8 +17,8 @@ import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.
 import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
-import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { createLightClient } from '../../client/http-client.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -106,7 +106,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
     const comparison = compareKeys(snapshot, liveSnapshot, prefix);
     const { servers, credentials } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
-    using client = createClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
+    using client = createLightClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
     await this.#restoreKeys(client, snapshot, comparison, flags);
   }
 

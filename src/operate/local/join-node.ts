@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
-import { createClient } from '../../client/client.ts';
+import { createLightClient } from '../../client/http-client.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
@@ -63,7 +63,7 @@ async function waitForMembership(
     return memberRole === joins && leader?.configuration.phase === 'stable';
   };
   const view = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
-  using client = createClient(toTargetCluster(cluster));
+  using client = createLightClient(toTargetCluster(cluster));
   await withProgress(client, view, () => waitForJoin(child, hasJoined, timeoutMs));
 }
 

@@ -7,24 +7,20 @@ import {
 } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
+import { openPool } from '../../net/http/open-pool.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
-
-/** undici needs a few hundred requests to make up for its load time, so a short-lived client never loads it. */
-const REQUESTS_BEFORE_UNDICI = 200;
 
 const POOL_TIMEOUTS = { connectMs: CLIENT_TIMEOUT_MS, idleMs: IDLE_CONNECTION_TIMEOUT_MS / 2 };
 
 /**
- * Posts a client's commands and queries. It starts with `node:http`. After many requests it switches to undici, which
- * takes half the CPU time (docs/internals/decisions/0007-node-http-client.md).
+ * Posts a client's commands and queries with undici, which takes less CPU time than `node:http`
+ * (docs/internals/decisions/0007-node-http-client.md).
  */
-export class AdaptiveConnections {
+export class UndiciConnections {
   readonly #agents: HttpAgents;
   readonly #credentials: Credentials | undefined;
   readonly #pools = new Map<string, Pool>();
-  #requestCount = 0;
-  #openPool: ((server: string) => Pool) | undefined;
 
   constructor(agents: HttpAgents, credentials: Credentials | undefined) {
     this.#agents = agents;
@@ -33,7 +29,6 @@ export class AdaptiveConnections {
 
   /** Never rejects. */
   async post(server: string, request: PostRequest, signal: AbortSignal): Promise<ExchangeResult> {
-    if (++this.#requestCount === REQUESTS_BEFORE_UNDICI) void this.#loadUndici();
     const pool = this.#findPool(server);
     if (pool === undefined) return await postToServer(this.#agents, server, request, { signal });
     const { path, body, timeoutMs, responseBytesMax = RESPONSE_BYTES_MAX } = request;
@@ -52,8 +47,14 @@ export class AdaptiveConnections {
       responseBytesMax,
       signal,
     });
-    // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
-    if (exchange.type === 'answered') return { ...exchange, body: new Uint8Array(exchange.body) };
+    if (exchange.type === 'answered') {
+      const otherClusterId = this.#agents.expectedCluster?.findOtherClusterId(exchange.headers);
+      // A node of another cluster rejects the request without executing it, so the request counts as not sent.
+      if (otherClusterId !== undefined)
+        return { type: 'failed', sent: false, cause: 'cluster', reason: `it belongs to cluster ${otherClusterId}` };
+      // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
+      return { ...exchange, body: new Uint8Array(exchange.body) };
+    }
     if (exchange.sent || exchange.cause !== 'connection') return exchange;
     // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.
     const remainingMs = Math.max(1, deadlineMs - performance.now());
@@ -65,20 +66,13 @@ export class AdaptiveConnections {
     this.#pools.clear();
   }
 
-  async #loadUndici(): Promise<void> {
-    // The file may be gone after an upgrade of the package. `node:http` still works then.
-    const poolModule = await import('../../net/http/open-pool.ts').catch(() => undefined);
-    this.#openPool =
-      poolModule && ((server) => poolModule.openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, POOL_TIMEOUTS));
-  }
-
   #findPool(server: string): Pool | undefined {
     const existing = this.#pools.get(server);
-    if (existing !== undefined || this.#openPool === undefined) return existing;
+    if (existing !== undefined) return existing;
     // Use `node:http` if the URL has a path (undici takes none), is invalid, or needs a certificate that is missing.
     if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
       return undefined;
-    const pool = this.#openPool(server);
+    const pool = openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, POOL_TIMEOUTS);
     this.#pools.set(server, pool);
     return pool;
   }

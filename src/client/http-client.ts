@@ -1,0 +1,548 @@
+// The HTTP implementation of `RaftClient`. It finds the leader by a "survey" (a status request to every server), and
+// retries each call until its deadline.
+
+import { hostname, uptime } from 'node:os';
+import { inspect } from 'node:util';
+import { encodeUtf8, toBytes } from '../lib/bytes.ts';
+import { createNotUpgradedError, createUsageError, type RaftError } from '../lib/errors.ts';
+import {
+  CLIENT_CONNECTIONS_MAX,
+  CLIENT_TIMEOUT_MS,
+  IDLE_CONNECTION_TIMEOUT_MS,
+  MEMBERSHIP_CHANGE_TIMEOUT_MS,
+  SESSION_ATTEMPT_TIMEOUT_MS,
+} from '../lib/limits.ts';
+import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
+import { readTimeoutMs } from '../lib/number-option.ts';
+import { hasPreciseUptime } from '../lib/sys/platform/clocks.ts';
+import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import type { ExchangeResult } from '../net/http/exchange.ts';
+import { PATHS } from '../net/http/paths.ts';
+import { systemClock } from '../raft/clock.ts';
+import { encodeKvRequest } from '../raft/kv/protocol.ts';
+import { canMachinesMix, describeMismatch, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import { LEASE_LEVEL } from '../raft/model/level.ts';
+import { readMembershipRequest, readNodeId, readReservationRequest } from '../raft/request-numbers.ts';
+import type {
+  CommandResult,
+  MembershipRequest,
+  MembershipResult,
+  ReservationRequest,
+  ReservationResult,
+  TransferResult,
+  UpgradeResult,
+} from '../raft/service.ts';
+import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
+import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
+import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
+import { Coordinator } from './coordination/coordinator.ts';
+import { isTransientClusterError, type KvCallOptions } from './coordination/kv-connection.ts';
+import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
+import { listKvItems } from './kv-list.ts';
+import { parseKvResponse } from './kv-response.ts';
+import {
+  parseIndexResponse,
+  parseReservationResponse,
+  parseTransferResponse,
+  parseUpgradeResponse,
+  toMembershipJson,
+} from './protocol/admin-json.ts';
+import { buildSessionHeaders } from './protocol/command-headers.ts';
+import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
+import type { ResponseCounts } from './response-counts.ts';
+import {
+  chooseStaleReadServer,
+  chooseWriteServer,
+  collectStatuses,
+  computeResponseCounts,
+  fetchServerReport,
+  findLeaderReport,
+  findLeaderUrl,
+  findReportedMemberUrls,
+  getFirstContactGraceMs,
+  getHighestAppliedIndex,
+  isOneCluster,
+  listNodesBelowLevel,
+  requireClientAccepted,
+  type ServerReport,
+  surveyServers,
+  throwIfNotRetryable,
+} from './survey.ts';
+import { CallBatcher } from './transport/call-batcher.ts';
+import { type PostRequest, postToServer } from './transport/http-request.ts';
+import { LeaderWatchdog } from './transport/leader-watchdog.ts';
+import {
+  type AttemptOutcome,
+  type CommandOutcome,
+  classifyAdminResult,
+  classifyCommandResult,
+  classifyQueryResult,
+  classifySeriesResult,
+} from './transport/response-outcome.ts';
+import type { UndiciConnections } from './transport/undici-connections.ts';
+import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
+
+const DEFAULT_STATUS_TIMEOUT_MS = 500;
+
+/** Concurrent calls share a survey if their timeouts round to the same multiple of this step. */
+const SURVEY_TIMEOUT_STEP_MS = 20;
+
+/** Timeout of the first read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
+const READ_ATTEMPT_TIMEOUT_MS = 1_500;
+
+/** A leader that does not return its status within this time may have been replaced. */
+const LEADER_PROBE_TIMEOUT_MS = 250;
+
+/** One command, or a series of `count` commands in one body. */
+interface CommandPostRequest extends CommandSeries {
+  readonly isSeries: boolean;
+}
+
+interface SurveyResult {
+  readonly reports: readonly ServerReport[];
+  readonly counts: ResponseCounts;
+  readonly isFirstContact: boolean;
+}
+
+/**
+ * Creates a client that uses only `node:http`, for callers that send few commands and queries. `createClient` needs less
+ * CPU time per request, but takes a few hundred requests to make up for loading undici.
+ */
+export function createLightClient(options: ClientOptions): RaftClient {
+  return new HttpClient(options);
+}
+
+/** Returns the name of the cluster's state machine. Undefined until the client has sent a command or query. */
+export function getClusterMachineName(client: RaftClient): string | undefined {
+  return client instanceof HttpClient ? client.machineName : undefined;
+}
+
+export class HttpClient extends Coordinator implements RaftClient {
+  readonly #servers: readonly string[];
+  /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
+  #memberUrls: readonly string[] = [];
+  readonly #timeoutMs: number;
+  readonly #statusTimeoutMs: number;
+  readonly #commandAttemptTimeoutMs: number;
+  /** These pools close idle connections before the server does. A command sent as the server closes could be lost. */
+  readonly #agents: HttpAgents;
+  /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
+  readonly #longPollAgents: HttpAgents;
+  /** Carries commands and queries. Undefined in a light client. */
+  readonly #undici: UndiciConnections | undefined;
+  readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
+  readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
+  /** The surveys in progress, by rounded timeout. */
+  readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
+  /** Whether the caller gave a cluster id, or a survey found only one cluster. Until then, a mix is an error. */
+  #isClusterSettled: boolean;
+  #session: ClientSession | undefined;
+  #machineName: string | undefined;
+  /**
+   * The highest applied index in the last survey. A new session sends it as `openedAt`. The cluster rejects a session
+   * that opened before an eviction, so this index is cleared, and fetched again, when the session is discarded.
+   */
+  #highestAppliedIndex: number | undefined;
+  /** The server that last completed a command, admin request or linearizable read. It gets the next such request. */
+  #cachedWriteServer: string | undefined;
+
+  constructor(options: ClientOptions, openUndici?: (agents: HttpAgents) => UndiciConnections) {
+    const bootMs = hasPreciseUptime() ? () => uptime() * 1_000 : undefined;
+    super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
+    this.#servers = parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials));
+    this.#isClusterSettled = options.clusterId !== undefined;
+    const poolOptions = {
+      keepAlive: true,
+      maxSockets: CLIENT_CONNECTIONS_MAX,
+      timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
+    };
+    this.#agents = new HttpAgents(poolOptions, options.credentials, new ExpectedCluster(options.clusterId));
+    this.#longPollAgents = new HttpAgents(
+      { ...poolOptions, maxSockets: Number.POSITIVE_INFINITY },
+      options.credentials,
+      this.#agents.expectedCluster,
+    );
+    this.#undici = openUndici?.(this.#agents);
+    this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
+    const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
+    this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
+    this.#commandAttemptTimeoutMs = serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
+  }
+
+  get machineName(): string | undefined {
+    return this.#machineName;
+  }
+
+  async get(key: string, options?: ReadOptions): Promise<string | undefined> {
+    const response = await this.send('get', requireStrings({ key }), options);
+    return response.found ? response.value : undefined;
+  }
+
+  async put(key: string, value: string, options?: CallOptions): Promise<{ readonly index: number }> {
+    return { index: (await this.send('put', requireStrings({ key, value }), options)).index };
+  }
+
+  async delete(key: string, options?: CallOptions): Promise<boolean> {
+    return (await this.send('delete', requireStrings({ key }), options)).found;
+  }
+
+  async list(prefix = '', options?: ReadOptions): Promise<Map<string, string>> {
+    const values = new Map<string, string>();
+    for await (const { key, value } of listKvItems(this, { ...options, ...requireStrings({ prefix }), machine: 'kv' }))
+      values.set(key, value);
+    return values;
+  }
+
+  async command(bytesOrText: Uint8Array | string, options: KvCallOptions = {}): Promise<CommandResult> {
+    const body = toBytes(bytesOrText);
+    validateCommandLength(body);
+    const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
+    return this.#sendCommands({ body, count: 1, isSeries: false }, classifyCommandResult, attempts, options);
+  }
+
+  async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
+    for await (const batch of groupIntoSeries(commands)) {
+      const request = { ...batch, isSeries: true };
+      const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
+      const { results, failure } = await this.#sendCommands(request, classifySeriesResult, attempts, options);
+      yield* results;
+      if (failure !== undefined) throw attempts.toCallerError(failure);
+    }
+  }
+
+  async query(bytesOrText: Uint8Array | string, options: QueryOptions & KvCallOptions = {}): Promise<Uint8Array> {
+    const query = toBytes(bytesOrText);
+    // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
+    const { consistency = 'linearizable', delayMs = 0 } = options;
+    const deadline = this.#createDeadline(options, delayMs);
+    let attemptCount = 0;
+    return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
+      const server =
+        consistency === 'stale'
+          ? chooseStaleReadServer(this.#servers, requireClientAccepted(await this.#surveyCluster(deadline)))
+          : await this.#findWriteServer(deadline);
+      if (server === undefined || deadline.isExpired) return undefined;
+      requireMachine(options.machine, this.#machineName);
+      const timeoutMs = deadline.computeAttemptTimeoutMs(READ_ATTEMPT_TIMEOUT_MS + delayMs);
+      const { signal } = deadline;
+      const post = () => {
+        const request = { path: `${PATHS.query}?consistency=${consistency}`, body: query, timeoutMs };
+        return delayMs === 0
+          ? this.#postIdempotent(server, request, signal)
+          : postToServer(this.#longPollAgents, server, request, deadline);
+      };
+      const exchange = await (consistency === 'linearizable' && delayMs === 0
+        ? this.#batcher.send({ server, body: query, place: undefined, timeoutMs, signal }, attemptCount++ > 0)
+        : post());
+      return consistency === 'stale'
+        ? classifyQueryResult(server, exchange)
+        : this.#classifyAndCacheServer(server, () => classifyQueryResult(server, exchange));
+    });
+  }
+
+  async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
+    const url = parseBaseUrl(server, this.#agents.defaultScheme);
+    const report = await this.#fetchReport(url, this.#createDeadline(options).getRemainingMs(), options.signal);
+    if (report.type === 'status') return report.status;
+    throw report.error;
+  }
+
+  async statusAll(): Promise<readonly ServerReport[]> {
+    return Promise.all(this.#servers.map((server) => this.#fetchReport(server, this.#statusTimeoutMs)));
+  }
+
+  async leader(options: CallOptions = {}): Promise<Leader> {
+    const deadline = this.#createDeadline(options);
+    return retryUntilDone('leader', deadline, async () => {
+      // Do not join a survey in progress (`false`): it began before this call, and could name a former leader.
+      const reports = requireClientAccepted(await this.#surveyCluster(deadline, false));
+      const report = findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
+      if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
+      const { id, name, term, leaderUrl } = report.status;
+      return { type: 'done', value: { id, name, url: leaderUrl ?? report.server, term } };
+    });
+  }
+
+  async changeConfiguration(change: MembershipRequest, options: CallOptions = {}): Promise<MembershipResult> {
+    const optionsWithTimeout = { timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS, ...options };
+    const json = toMembershipJson(readMembershipRequest(change));
+    const result = await this.#sendAdminRequest(
+      'change',
+      PATHS.configuration,
+      json,
+      optionsWithTimeout,
+      parseIndexResponse,
+    );
+    // Remember the new members now. The removed nodes may stop before the next survey can ask them for the members.
+    const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
+    this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
+    return result;
+  }
+
+  async transferLeadership(target: NodeId | null, options: CallOptions = {}): Promise<TransferResult> {
+    const json = { target: target === null ? null : readNodeId(target) };
+    return this.#sendAdminRequest('transfer', PATHS.transfer, json, options, parseTransferResponse);
+  }
+
+  async finishUpgrade(options: CallOptions = {}): Promise<UpgradeResult> {
+    return this.#sendAdminRequest('upgrade', PATHS.upgrade, {}, options, parseUpgradeResponse);
+  }
+
+  async reserveStop(request: ReservationRequest, options: CallOptions = {}): Promise<ReservationResult> {
+    const json = readReservationRequest(request);
+    return this.#sendAdminRequest('change', PATHS.reserve, json, options, parseReservationResponse);
+  }
+
+  watch(options: WatchOptions): AsyncIterable<WatchEvent> {
+    return this.#watch(options, false);
+  }
+
+  watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]> {
+    return groupChangesByEntry(this.#watch(options, true));
+  }
+
+  override close(): void {
+    super.close();
+    this.#agents.destroy();
+    this.#longPollAgents.destroy();
+    this.#undici?.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  protected async createUpgradeNeededError(): Promise<RaftError> {
+    const servers = [...new Set([...this.#servers, ...this.#memberUrls])];
+    const reports = await Promise.all(servers.map((server) => this.#fetchReport(server, this.#timeoutMs)));
+    return createNotUpgradedError(listNodesBelowLevel(LEASE_LEVEL, reports));
+  }
+
+  #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
+    const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
+    return watchChanges({ ...client, allowsBatches, closed: this.closed }, options);
+  }
+
+  /** Sends an administrative request, and retries it only if it certainly had no effect. */
+  async #sendAdminRequest<T>(
+    callKind: CallKind,
+    path: string,
+    json: unknown,
+    options: CallOptions,
+    parseResult: (body: Uint8Array) => T,
+  ): Promise<T> {
+    const body = encodeUtf8(JSON.stringify(json));
+    const deadline = this.#createDeadline(options);
+    return retryUntilDone(callKind, deadline, async () => {
+      const server = await this.#findWriteServer(deadline);
+      if (server === undefined || deadline.isExpired) return undefined;
+      const request = { path, body, timeoutMs: deadline.getRemainingMs() };
+      const exchange = await postToServer(this.#agents, server, request, deadline);
+      return this.#classifyAndCacheServer(server, () => classifyAdminResult(server, exchange, parseResult));
+    });
+  }
+
+  /** Sends commands in the client's session, and retries until they are answered or the deadline passes. */
+  async #sendCommands<T>(
+    commands: CommandPostRequest,
+    classify: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
+    attempts: CommandAttempts,
+    options: KvCallOptions,
+  ): Promise<T> {
+    const deadline = this.#createDeadline(options);
+    try {
+      return await retryUntilDone('command', deadline, async () => {
+        const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
+        if (attempt === undefined) return undefined;
+        const { server, exchange } = attempt;
+        return this.#classifyAndCacheServer(server, () =>
+          attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
+            this.#discardSession(session),
+          ),
+        );
+      });
+    } catch (error) {
+      throw attempts.toCallerError(error);
+    } finally {
+      attempts.release();
+    }
+  }
+
+  /** Sends the commands once. Returns undefined if nothing was sent, because no server or no time is left. */
+  async #attemptCommands(
+    { body, count, isSeries }: CommandPostRequest,
+    attempts: CommandAttempts,
+    deadline: Deadline,
+    options: KvCallOptions,
+  ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
+    const server = await this.#findWriteServer(deadline).catch((error: unknown) => {
+      // No server is up, but an earlier attempt was sent. A server may come back in time to report the outcome.
+      if (attempts.mayHaveBeenApplied) return undefined;
+      throw error;
+    });
+    if (server === undefined) return undefined;
+    requireMachine(options.machine, this.#machineName);
+    if (options.startsLease === true && this.#machineName === UNNAMED_MACHINE) await this.#requireKvStore(options);
+    const reservation = await this.#reserveSequences(attempts, deadline, count);
+    // There is no time left for a response. Not sending the command keeps its outcome certain.
+    if (deadline.isExpired) return undefined;
+    // The "place" of a command is its session id and sequence number.
+    const place = reservation.getPlace();
+    const timeoutMs = attempts.startAttempt(deadline);
+    const { signal } = deadline;
+    // The batcher's second argument marks a retry, which it sends alone.
+    const exchange = await (isSeries
+      ? this.#postIdempotent(
+          server,
+          { path: PATHS.commands, body, timeoutMs, headers: buildSessionHeaders(place) },
+          signal,
+        )
+      : this.#batcher.send({ server, body, place, timeoutMs, signal }, attempts.mayHaveBeenApplied));
+    return { server, exchange };
+  }
+
+  /** Throws unless the cluster's unnamed machine is the key-value store. Probes with a query, which changes nothing. */
+  async #requireKvStore(options: CallOptions): Promise<void> {
+    try {
+      parseKvResponse(await this.query(encodeKvRequest({ op: 'get', key: 'key' }), options));
+    } catch (error) {
+      if (isTransientClusterError(error)) throw error;
+      throw createWrongMachineError('kv', UNNAMED_MACHINE);
+    }
+  }
+
+  async #reserveSequences(attempts: CommandAttempts, deadline: Deadline, count: number): Promise<SequenceReservation> {
+    if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
+    if (this.#session === undefined && this.#highestAppliedIndex === undefined) await this.#surveyCluster(deadline);
+    this.#session ??= new ClientSession(this.#highestAppliedIndex ?? 0);
+    return attempts.reserveSequences(this.#session, deadline, count);
+  }
+
+  #discardSession(session: ClientSession): void {
+    if (this.#session !== session) return;
+    this.#session = undefined;
+    this.#highestAppliedIndex = undefined;
+  }
+
+  #createDeadline(options: CallOptions, delayMs = 0): Deadline {
+    return new Deadline((readTimeoutMs('timeoutMs', options.timeoutMs) ?? this.#timeoutMs) + delayMs, options.signal);
+  }
+
+  /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
+  #classifyAndCacheServer<T>(server: string, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
+    this.#cachedWriteServer = undefined;
+    const outcome = classify();
+    if (outcome.type === 'done') this.#cachedWriteServer = server;
+    return outcome;
+  }
+
+  async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
+    return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
+  }
+
+  /**
+   * Returns the status of every server, or an empty list if the call is cancelled. Throws if a retry would not help.
+   * With `mayJoin`, the call shares a survey in progress that has a similar timeout.
+   */
+  async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
+    // Wait longer only if all nodes are slow: one hung node must not delay the search for the next leader.
+    const timeoutMs =
+      deadline.responseCounts?.answered === 0
+        ? deadline.computeAttemptTimeoutMs(this.#statusTimeoutMs)
+        : Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
+    const roundedTimeout = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
+    let result = mayJoin ? this.#runningSurveys.get(roundedTimeout) : undefined;
+    if (result === undefined) {
+      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(roundedTimeout));
+      this.#runningSurveys.set(roundedTimeout, result);
+    }
+    const survey = await deadline.raceCancellation(result);
+    if (survey === undefined) return [];
+    const { reports, counts, isFirstContact } = survey;
+    deadline.recordResponseCounts(counts);
+    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
+    return reports;
+  }
+
+  /** Fetches every status, and updates the members, the applied index and the machine. */
+  async #runSurvey(timeoutMs: number): Promise<SurveyResult> {
+    const isFirstContact = !this.#isClusterSettled;
+    const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
+    const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
+    const configuredReports = await surveyServers(this.#servers, fetchReport, graceMs);
+    // The other members are only a fallback: their addresses may not be reachable from this host.
+    const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
+    const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;
+    const reports = canSkipFallback
+      ? configuredReports
+      : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
+    const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
+    this.#isClusterSettled ||= isOneCluster(reports);
+    this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
+    this.#highestAppliedIndex = getHighestAppliedIndex(reports);
+    this.#machineName = findMachineName(reports) ?? this.#machineName;
+    return { reports, counts, isFirstContact };
+  }
+
+  /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
+  async #fetchLeaderReport(reports: readonly ServerReport[], deadline: Deadline): Promise<ServerReport | undefined> {
+    const url = findLeaderUrl(reports);
+    if (url === undefined) return undefined;
+    return this.#fetchReport(url, Math.min(this.#statusTimeoutMs, deadline.getRemainingMs()), deadline.signal);
+  }
+
+  #fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {
+    return fetchServerReport(this.#agents, server, timeoutMs, signal);
+  }
+
+  /** Posts a request that is safe to repeat. The request fails early if the leader hangs and is replaced. */
+  #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
+    return this.#leaderWatchdog.guard(server, signal, (combinedSignal) => {
+      // The server closes the connection after it responds to a series, so undici's faster pool would gain nothing.
+      return this.#undici === undefined || request.path === PATHS.commands
+        ? postToServer(this.#agents, server, request, { signal: combinedSignal })
+        : this.#undici.post(server, request, combinedSignal);
+    });
+  }
+
+  /** Whether `server` is unresponsive while another node is the leader. */
+  async #isLeaderReplaced(server: string): Promise<boolean> {
+    const otherServers = new Set([...this.#servers, ...this.#memberUrls]);
+    otherServers.delete(server);
+    if (otherServers.size === 0) return false;
+    const fetchReport = (each: string) => this.#fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
+    const [reports, serverReport] = await Promise.all([
+      surveyServers([...otherServers], fetchReport),
+      fetchReport(server),
+    ]);
+    return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
+  }
+}
+
+function requireStrings<Fields extends object>(fields: Fields): Fields {
+  for (const [name, value] of Object.entries(fields))
+    if (typeof value !== 'string') throw createUsageError(`The ${name} must be a string, not ${inspect(value)}.`);
+  return fields;
+}
+
+/** During an upgrade, some nodes may still report `UNNAMED_MACHINE`, so any other name takes precedence. */
+function findMachineName(reports: readonly ServerReport[]): string | undefined {
+  const names = collectStatuses(reports).map(({ machine }) => machine);
+  return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
+}
+
+/** Throws `bad-request` if a request for the machine `expected` must not be sent to `actual`. */
+export function requireMachine(expected: string | undefined, actual: string | undefined): void {
+  if (expected === undefined || actual === undefined || canMachinesMix(expected, actual)) return;
+  // A key-value request may go to `echo`: that machine returns it unchanged, and the caller rejects the response.
+  if (expected !== 'kv' || actual !== 'echo') throw createWrongMachineError(expected, actual);
+}
+
+function createWrongMachineError(expected: string, actual: string): RaftError {
+  return new WrongMachineError(
+    `This cluster runs ${describeMismatch(actual, expected)}. Nothing was sent.`,
+    ['Check the address.', 'raft query --help   # queries any state machine'],
+    'bad-request',
+  );
+}
