@@ -1,9 +1,14 @@
 #!/usr/bin/env node
+import { mkdirSync, statSync } from 'node:fs';
+import module from 'node:module';
+import { isAbsolute, join } from 'node:path';
+
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`raft needs Node 20.19 or newer. This is Node ${process.versions.node}.\n`);
   process.exit(1);
 }
+enableCompileCache();
 const environment = { ...process.env };
 // Before anything is imported: React's development build keeps a record of every render, and oclif looks up the user's home
 // and shell, which fails for a user id that is not in the user database (`docker run --user 12345`, OpenShift).
@@ -14,3 +19,31 @@ const { replaceSharedStreams } = await import('../dist/cli/io/standard-streams.j
 replaceSharedStreams();
 const { main } = await import('../dist/cli/main.js');
 await main(process.argv.slice(2), { root: new URL('..', import.meta.url), environment });
+
+/**
+ * Lets Node 22.8 and newer reuse compiled code. Node runs whatever it finds in the cache, and its default directory is in
+ * /tmp, where another user could have created it. So the cache goes into a directory that only this user can write to.
+ */
+function enableCompileCache() {
+  const { HOME = '', XDG_CACHE_HOME, NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env;
+  if (module.enableCompileCache === undefined || NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
+  let [directory, ...names] = XDG_CACHE_HOME ? [XDG_CACHE_HOME] : [HOME, '.cache'];
+  try {
+    // After `sudo`, this can be the home of another user.
+    if (!isAbsolute(directory) || !isPrivate(directory)) return;
+    for (const name of [...names, 'raft', 'compile-cache']) {
+      directory = join(directory, name);
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      if (!isPrivate(directory)) return;
+    }
+    module.enableCompileCache(directory);
+  } catch {
+    // The home is missing, read-only or full. Commands work without a cache.
+  }
+}
+
+/** Always false on Windows, which has no user ids. */
+function isPrivate(directory) {
+  const { uid, mode } = statSync(directory);
+  return uid === process.geteuid?.() && (mode & 0o022) === 0;
+}
