@@ -6,7 +6,17 @@
  *   npm run single-file -- --unpacked   # writes raft-linux-root, the root directory for deploy/Dockerfile
  */
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -69,7 +79,7 @@ async function copyNode(tree: string): Promise<void> {
   for (const [path] of stdout.matchAll(/\/\S+/g)) {
     const isLoader = basename(path).startsWith('ld-');
     // Its name is what `ps` and `top` show.
-    cpSync(path, isLoader ? join(tree, 'raft') : join(tree, 'lib', basename(path)), { dereference: true });
+    copyFileSync(path, isLoader ? join(tree, 'raft') : join(tree, 'lib', basename(path)));
   }
 }
 
