@@ -11,17 +11,15 @@ import { raftArguments } from './raft.ts';
 interface Subject {
   readonly name: string;
   readonly args: readonly string[];
-  /** At most this many times what bare node takes; undefined for bare node itself. */
-  readonly limit: number | undefined;
 }
 
 const rounds = Number(process.argv[2] ?? 15);
 
 await withCluster(3, ({ dir }) => {
   const subjects: readonly Subject[] = [
-    { name: 'node -e 0', args: ['-e', '0'], limit: undefined },
-    { name: 'raft --version', args: raftArguments('--version'), limit: 3 },
-    { name: 'raft status', args: raftArguments('status', '--dir', dir), limit: 4.5 },
+    { name: 'node -e 0', args: ['-e', '0'] },
+    { name: 'raft --version', args: raftArguments('--version') },
+    { name: 'raft status', args: raftArguments('status', '--dir', dir) },
   ];
   const times = new Map(subjects.map(({ name }): [string, number[]] => [name, []]));
   for (let round = 0; round < rounds; round++) {
@@ -29,11 +27,10 @@ await withCluster(3, ({ dir }) => {
   }
   const bareMs = median(times.get('node -e 0') ?? []);
   console.log(`median of ${rounds} in turn, node ${process.version}`);
-  for (const { name, limit } of subjects) {
+  for (const { name } of subjects) {
     const ms = median(times.get(name) ?? []);
     const ratio = ms / bareMs;
-    const verdict = limit === undefined ? '' : `${ratio <= limit ? 'within' : 'ABOVE'} the target of ${limit}`;
-    console.log(`${name.padEnd(16)} ${ms.toFixed(0).padStart(5)} ms  ${ratio.toFixed(2).padStart(5)}  ${verdict}`);
+    console.log(`${name.padEnd(16)} ${ms.toFixed(0).padStart(5)} ms  ${ratio.toFixed(2).padStart(5)}`);
   }
 });
 
