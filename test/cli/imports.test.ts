@@ -8,10 +8,13 @@ const COMMANDS = fileURLToPath(new URL('../../src/commands', import.meta.url));
 /** Packages that take longer to load than most commands take to run. */
 const SLOW = ['execa', 'undici', 'ink', 'react', 'hyparquet-writer', '@peculiar/x509'];
 
+const texts = new Map<string, string>();
+
 /** All packages and files that a file imports statically, without types. */
 async function importsOf(file: string, seen: Set<string>): Promise<Set<string>> {
   seen.add(file);
-  const text = await readFile(file, 'utf8');
+  const text = texts.get(file) ?? (await readFile(file, 'utf8'));
+  texts.set(file, text);
   for (const [, clause = '', specifier = ''] of text.matchAll(/^(?:import|export) ([^;]*?)from '([^']+)';$/gm)) {
     if (clause.startsWith('type ')) continue;
     if (!specifier.startsWith('.')) seen.add(specifier);
