@@ -16,6 +16,9 @@ export const FREE_LIST_FLAG = 0x10;
 export const MAGIC: Uint8Array = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
 export const META_BYTES = 64;
 
+/** bbolt treats a meta page of any other version as damaged, even if its checksum is right. */
+export const FORMAT_VERSION = 2;
+
 /**
  * The size of an element header. In a leaf: flags, position, key length, value length. In a branch: position, key
  * length, child page ID. The position is the offset of the key from the element header.
@@ -158,7 +161,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   const view = new DataView(meta.buffer, meta.byteOffset, META_BYTES);
   const pageSize = getUint32(meta, 8);
   const hasValidChecksum = view.getBigUint64(56, true) === computeFnv1a(meta.subarray(0, 56));
-  if (!hasValidChecksum || !PAGE_SIZES.includes(pageSize)) return undefined;
+  if (!hasValidChecksum || getUint32(meta, 4) !== FORMAT_VERSION || !PAGE_SIZES.includes(pageSize)) return undefined;
   return {
     pageSize,
     rootPageId: getUint64(meta, 16),

@@ -8,6 +8,7 @@ import {
   BRANCH_FLAG,
   computeFnv1a,
   ELEMENT_HEADER_BYTES,
+  FORMAT_VERSION,
   FREE_LIST_FLAG,
   LEAF_FLAG,
   MAGIC,
@@ -17,7 +18,6 @@ import {
 } from './bbolt-pages.ts';
 
 const PAGE_SIZE = 4096;
-const FORMAT_VERSION = 2;
 const FREE_LIST_PAGE_ID = 2;
 
 /** A leaf takes this many items even if it overflows. With fewer, large values would leave much of a page unused. */
