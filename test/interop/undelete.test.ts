@@ -1,0 +1,138 @@
+import { copyFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { eventually } from '../support/eventually.ts';
+import { startEtcd } from './etcd.ts';
+import { put, readKeys } from './etcd-data.ts';
+import { readAdvice, runScript, type Shell } from './etcd-shell.ts';
+import { startApiServer } from './kube.ts';
+
+const RESTORE_HEADING = /^To restore them, run:/;
+
+interface KubeObject {
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly uid: string; readonly [field: string]: unknown };
+}
+
+// etcd takes 128 operations in a transaction, and several transactions need a different command.
+it.for([3, 200])('etcdctl restores %i deleted keys', async (count, context) => {
+  const etcd = await startEtcd(context);
+  const readPairs = async () => (await readKeys(etcd)).map(({ key, value }) => [key, value]);
+  await put(
+    etcd,
+    'app/"é" \\ \n',
+    Uint8Array.from({ length: 256 }, (_, i) => i),
+  );
+  await put(etcd, 'app/empty', '');
+  for (let i = 2; i < count; i++) await put(etcd, `app/${i}`, `--value ${i}`);
+  const before = await readPairs();
+  expect(await etcd.runClient('etcdctl del --prefix app/')).toBe(`${count}\n`);
+  await etcd.stop();
+
+  const args = ['log', 'undelete', 'data', '--prefix', 'app/', '--output', 'my keys.txn'];
+  const commands = await readAdvice(args, RESTORE_HEADING, etcd);
+  await etcd.start();
+  await etcd.runClient(commands);
+  expect(await readPairs()).toEqual(before);
+});
+
+it('the API server serves the same objects after kubectl restores a deleted namespace', async (context) => {
+  const etcd = await startEtcd(context);
+  const shell = await startApiServer(etcd, context);
+  await createObjects(shell);
+  const readAll = () => readObjects('-f definitions.yaml -f objects.yaml -f password.json', shell);
+  const before = await readAll();
+  await deleteObjects(shell);
+  await etcd.runClient('etcdctl snapshot save backup.db');
+
+  const args = ['log', 'undelete', 'backup.db', '--namespace', 'shop', '--secrets', '--output', 'shop.yaml'];
+  // kubectl validates strictly by default, so an unknown or duplicate field fails here.
+  await runScript(await readAdvice(args, RESTORE_HEADING, shell), shell);
+
+  const after = await readAll();
+  expect(after.map(omitIdentity)).toEqual(before.map(omitIdentity));
+  for (const [i, { metadata }] of after.entries()) {
+    expect(metadata.uid).not.toBe(before[i]?.metadata.uid);
+    // The garbage collector would delete an object that still names the old UID of its owner.
+    expect(metadata).not.toHaveProperty('ownerReferences');
+  }
+  expect(await readObjects('replicasets -n shop', shell)).toEqual([]);
+  const claimRef = JSON.parse(await runScript('kubectl get pv disk -o jsonpath={.spec.claimRef}', shell));
+  expect(claimRef).toEqual({ namespace: 'shop', name: 'data' });
+});
+
+async function createObjects(shell: Shell): Promise<void> {
+  for (const name of ['definitions.yaml', 'objects.yaml'])
+    copyFileSync(join(import.meta.dirname, `undelete-${name}`), join(shell.cwd, name));
+  await runScript('kubectl create -f definitions.yaml', shell);
+  await eventually('widgets are served', () => runScript('kubectl get widgets', shell));
+  await runScript('kubectl apply -f objects.yaml', shell);
+  await createDependents(shell);
+}
+
+/** Creates what controllers would: a Secret for the Widget, a ReplicaSet for the Deployment, a volume for the claim. */
+async function createDependents(shell: Shell): Promise<void> {
+  const [widget, deployment, claim] = await readObjects('-n shop widget/blue deployment/api pvc/data', shell);
+  const buildMetadata = (apiVersion: string, owner: KubeObject | undefined) => ({
+    name: 'owned',
+    namespace: 'shop',
+    ownerReferences: [
+      { apiVersion, kind: owner?.kind, name: owner?.metadata.name, uid: owner?.metadata.uid, controller: true },
+    ],
+  });
+  const labels = { app: 'api' };
+  const files = {
+    'password.json': {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: buildMetadata('example.com/v1', widget),
+      stringData: { password: 'generated' },
+    },
+    'replicas.json': {
+      apiVersion: 'apps/v1',
+      kind: 'ReplicaSet',
+      metadata: buildMetadata('apps/v1', deployment),
+      spec: {
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec: { containers: [{ name: 'api', image: 'example.com/api:1.2' }] } },
+      },
+    },
+    'volume.json': {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name: 'disk' },
+      spec: {
+        accessModes: ['ReadWriteOnce'],
+        capacity: { storage: '1Gi' },
+        hostPath: { path: '/mnt/disk' },
+        claimRef: { namespace: 'shop', name: 'data', uid: claim?.metadata.uid },
+      },
+    },
+  };
+  for (const [name, object] of Object.entries(files)) writeFileSync(join(shell.cwd, name), JSON.stringify(object));
+  await runScript(`kubectl create -f ${Object.keys(files).join(',')}`, shell);
+}
+
+/** Deletes the namespace in the steps of the namespace controller, and then the definition of Widget. */
+async function deleteObjects(shell: Shell): Promise<void> {
+  const finalized = JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } });
+  await runScript(
+    `kubectl delete namespace shop --wait=false
+    kubectl delete -f objects.yaml -f password.json -f replicas.json --wait=false
+    echo '${finalized}' | kubectl replace --raw /api/v1/namespaces/shop/finalize -f -
+    kubectl delete -f definitions.yaml --ignore-not-found`,
+    shell,
+  );
+}
+
+async function readObjects(selection: string, shell: Shell): Promise<readonly KubeObject[]> {
+  return JSON.parse(await runScript(`kubectl get ${selection} -o json`, shell)).items;
+}
+
+/** Drops only what must differ in a new object. A Job also has its UID in its labels and its selector. */
+function omitIdentity(object: KubeObject): object {
+  const copy = JSON.parse(JSON.stringify(object).replaceAll(object.metadata.uid, 'UID'));
+  for (const field of ['resourceVersion', 'creationTimestamp', 'ownerReferences']) delete copy.metadata[field];
+  delete copy.status?.conditions;
+  return copy;
+}
