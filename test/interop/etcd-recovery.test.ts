@@ -102,7 +102,7 @@ describe('raft log verify', () => {
     const commands = await readAdvice(VERIFY, /clear the alarm/, etcd);
     await etcd.start();
     await expect(put(etcd, 'refused', '')).rejects.toThrow('corrupt');
-    await runScript(commands, etcd);
+    await runWithEndpoint(commands, etcd);
     await expectRecovered(etcd, state);
   });
 
@@ -168,7 +168,7 @@ describe('a database that has reached its quota', () => {
 
     const commands = await readAdvice(VERIFY, /Then free space/, etcd);
     await etcd.start();
-    await runScript(commands, etcd);
+    await runWithEndpoint(commands, etcd);
     await expectRecovered(etcd, state);
   });
 
@@ -185,6 +185,11 @@ describe('a database that has reached its quota', () => {
 async function fill(etcd: Etcd) {
   await writeHistory(etcd);
   return { state: await readState(etcd), header: await readHeader(etcd) };
+}
+
+/** The commands ask for this variable if the database has no client URLs, as with etcd 3.5.16. */
+function runWithEndpoint(commands: string, { cwd, url }: Etcd): Promise<string> {
+  return runScript(commands, { cwd, env: { ENDPOINT: url } });
 }
 
 async function stopAndDamage(etcd: Etcd, signal?: NodeJS.Signals): Promise<void> {
