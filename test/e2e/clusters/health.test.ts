@@ -1,16 +1,9 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
-
-const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
-
-/** Debian has it in its package `prometheus`. */
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
 
 /** The first overview that is as wanted. */
 async function shown(
@@ -60,23 +53,5 @@ describe('the overview of three real nodes', () => {
     cluster.restart(other);
     const whole = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
     expect(whole.problems.map(({ code }) => code)).not.toContain('node-down');
-  });
-});
-
-describe.skipIf(!hasPromtool)('what Prometheus is given', () => {
-  it('are metrics in its format, by its conventions', async () => {
-    const cluster = await RealCluster.start(1);
-    const text = await (await fetch(`${cluster.nodes[0]?.url}/metrics`)).text();
-
-    expect(text).toContain('\nraft_is_leader 1\n');
-    expect(execFileSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' })).toBe('');
-  });
-
-  it('are alert rules that fire when they should', () => {
-    const { status, stdout } = spawnSync('promtool', ['test', 'rules', join(DEPLOY, 'raft-alerts.test.yml')], {
-      encoding: 'utf8',
-    });
-
-    expect({ status, stdout }).toMatchObject({ status: 0 });
   });
 });

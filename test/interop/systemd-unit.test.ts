@@ -5,14 +5,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { getExitCode } from '../../../src/lib/errors.ts';
-import { raft, temporaryDirectory } from './runner.ts';
+import { getExitCode } from '../../src/lib/errors.ts';
+import { raft, temporaryDirectory } from '../e2e/commands/runner.ts';
+import { requireProgram } from '../support/programs.ts';
 
-const UNIT = fileURLToPath(new URL('../../../deploy/systemd/raft.service', import.meta.url));
-const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
-
-/** Debian has them in its packages `strace` and `systemd`. */
-const hasTools = ['strace', 'systemd-analyze'].every((tool) => spawnSync(tool, ['--version']).status === 0);
+const UNIT = fileURLToPath(new URL('../../deploy/systemd/raft.service', import.meta.url));
+const RUN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 
 /** The values of a setting of the unit. */
 function valuesOf(setting: string): readonly string[] {
@@ -29,8 +27,9 @@ function callsIn(set: string): readonly string[] {
   return names.flatMap((name) => (name.startsWith('@') ? callsIn(name) : [name]));
 }
 
-describe.skipIf(!hasTools)('the unit for systemd', () => {
-  it('allows every system call of a node with TLS', async () => {
+describe('the unit for systemd', () => {
+  it('allows every system call of a node with TLS', async (context) => {
+    for (const name of ['strace', 'systemd-analyze', 'systemd-notify']) requireProgram(name, context);
     const { path, remove } = await temporaryDirectory();
     onTestFinished(remove);
     const tls = join(path, 'tls');
@@ -46,6 +45,10 @@ describe.skipIf(!hasTools)('the unit for systemd', () => {
     });
     const lines = createInterface({ input: traced.stdout });
     const ended = once(traced, 'exit');
+    onTestFinished(async () => {
+      traced.stdin.end();
+      await ended;
+    });
     let url: string | undefined;
     for await (const line of lines) {
       url = / listens on (\S+),/.exec(line)?.[1];
@@ -64,8 +67,8 @@ describe.skipIf(!hasTools)('the unit for systemd', () => {
     expect(used.filter((name) => !allowed.has(name))).toEqual([]);
   });
 
-  it('has only settings that systemd knows, each in its section', () => {
-    const { stderr } = spawnSync('systemd-analyze', ['verify', UNIT], { encoding: 'utf8' });
+  it('has only settings that systemd knows, each in its section', (context) => {
+    const { stderr } = spawnSync(requireProgram('systemd-analyze', context), ['verify', UNIT], { encoding: 'utf8' });
 
     expect(stderr).not.toContain('raft.service');
   });

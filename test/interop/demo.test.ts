@@ -1,29 +1,27 @@
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import type { Browser, Locator, Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { list } from '../../../examples/shared-list/list.ts';
-import { connect, createClient } from '../../../src/index.ts';
-import { findFreePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
-import { eventually } from '../../support/eventually.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { areGone } from '../commands/cluster-runner.ts';
+import { list } from '../../examples/shared-list/list.ts';
+import { connect, createClient } from '../../src/index.ts';
+import { findFreePorts, isPortFree } from '../../src/operate/local/free-ports.ts';
+import { areGone } from '../e2e/commands/cluster-runner.ts';
+import { eventually } from '../support/eventually.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { launchChromium } from './chromium.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
+const ROOT = join(import.meta.dirname, '../..');
 const ROUNDS = 10;
 
-it('npm run demo: two browsers and the cluster keep every item while nodes die ten times', async ({ skip }) => {
-  const executablePath = programOnPath('chromium');
-  if (executablePath === undefined) return skip('there is no chromium on the PATH');
+it('npm run demo: two browsers and the cluster keep every item while nodes die ten times', async (context) => {
+  const browser = await launchChromium(context);
   const port = await firstOfFreePorts(4);
   const directory = temporaryDirectory();
   const urls = [1, 2, 3].map((id) => `http://127.0.0.1:${port + id}`);
   const client = createClient({ servers: urls, timeoutMs: 60_000 });
   onTestFinished(() => client.close());
   let demo = await Demo.start(port, directory);
-  const browser = await launch(executablePath);
   const [first, second] = [await open(browser, demo.url), await open(browser, demo.url)];
   const items = new Set<string>();
 
@@ -93,16 +91,6 @@ class Demo {
   }
 }
 
-async function launch(executablePath: string): Promise<Browser> {
-  const args = ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking'];
-  const browser = await chromium.launch({
-    executablePath,
-    args: [...args, '--disable-component-update', '--disable-sync'],
-  });
-  onTestFinished(() => browser.close());
-  return browser;
-}
-
 /** A browser of its own, as another person has it. */
 async function open(browser: Browser, url: string): Promise<Page> {
   const context = await browser.newContext();
@@ -155,11 +143,6 @@ async function expectList(page: Page, items: ReadonlySet<string>): Promise<void>
 
 async function listIn(page: Page): Promise<readonly string[]> {
   return Promise.all((await page.locator('li input').all()).map((input) => input.inputValue()));
-}
-
-function programOnPath(name: string): string | undefined {
-  const folders = (process.env.PATH ?? '').split(delimiter);
-  return folders.map((folder) => join(folder, name)).find(existsSync);
 }
 
 /** The first of `count` successive ports that are free. */

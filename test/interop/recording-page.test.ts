@@ -1,14 +1,14 @@
-import { existsSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { chromium } from 'playwright-core';
-import { expect, it, onTestFinished } from 'vitest';
-import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { buildObservation } from '../../../src/operate/health/observation.ts';
-import { renderRecordingPage } from '../../../src/operate/recording/page/page.ts';
-import { buildPageData } from '../../../src/operate/recording/page/page-data.ts';
-import { threeNodes } from '../../operate/health/reports.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { expect, it } from 'vitest';
+import { buildOverview } from '../../src/operate/health/build-overview.ts';
+import { buildObservation } from '../../src/operate/health/observation.ts';
+import { renderRecordingPage } from '../../src/operate/recording/page/page.ts';
+import { buildPageData } from '../../src/operate/recording/page/page-data.ts';
+import { threeNodes } from '../operate/health/reports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { launchChromium } from './chromium.ts';
 
 const START_MS = Date.UTC(2026, 11, 24, 22, 18);
 const HEADER = { version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 0 };
@@ -24,17 +24,12 @@ function overviews() {
   });
 }
 
-it('the page of a recording explains itself in a browser, with names as text and without requests', async ({
-  skip,
-}) => {
-  const folders = (process.env.PATH ?? '').split(delimiter);
-  const executablePath = folders.map((folder) => join(folder, 'chromium')).find(existsSync);
-  if (executablePath === undefined) return skip('there is no chromium on the PATH');
+it('the page of a recording explains itself in a browser, with names as text and without requests', async (context) => {
+  const browser = await launchChromium(context);
   const file = join(temporaryDirectory(), 'page.html');
   writeFileSync(file, renderRecordingPage(buildPageData(HEADER, overviews())));
-  const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--no-first-run'] });
-  onTestFinished(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 360, height: 740 } });
+  page.setDefaultTimeout(60_000);
   const [requests, errors]: [string[], string[]] = [[], []];
   page.on('request', (request) => requests.push(request.url()));
   page.on('pageerror', ({ message }) => errors.push(message));
