@@ -1,0 +1,69 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { raft } from '../e2e/commands/runner.ts';
+import { requireProgram } from '../support/programs.ts';
+import { ConsulServer, NomadServer, reserveServerPorts, type Server, VaultServer } from './hashicorp-servers.ts';
+
+// The second repair needs the snapshot that the first one makes the server write.
+it.for([
+  { program: 'nomad', Kind: NomadServer, log: 'data/server/raft/raft.db' },
+  { program: 'consul', Kind: ConsulServer, log: 'data/raft/raft.db' },
+  { program: 'vault', Kind: VaultServer, log: 'data/raft/raft.db' },
+])(
+  'the printed commands recover $program from a lost quorum, then a destroyed log',
+  async ({ program, Kind, log }, context) => {
+    requireProgram(program, context);
+    // In a cluster of two, each server has every committed write, and neither has a quorum alone.
+    const survivor: Server = new Kind(await reserveServerPorts());
+    const lost = new Kind(await reserveServerPorts());
+    await survivor.bootstrapWith(lost);
+    await survivor.put('color', 'blue');
+    expect(await survivor.countVoters()).toBe(2);
+    await lost.kill();
+
+    await recoverQuorum(survivor);
+    await expectRecovered(survivor);
+
+    await survivor.kill();
+    writeFileSync(join(survivor.directory, log), Buffer.alloc(65_536), { flag: 'r+' });
+    await repairStartup(survivor);
+    await expectRecovered(survivor);
+  },
+);
+
+async function recoverQuorum(server: Server): Promise<void> {
+  await server.kill();
+  const diff = await raft(['log', 'diff', '--alone', 'data'], { cwd: server.directory });
+  expect(diff).toMatchObject({ code: 0 });
+  await server.runShell(parseCommands(diff.stdout, /(?= {2}# Stop all servers)/));
+  await server.start(2);
+}
+
+async function repairStartup(server: Server): Promise<void> {
+  const verify = await raft(['log', 'verify', 'data'], { cwd: server.directory });
+  expect(verify).toMatchObject({ code: 65 });
+  const commands = parseCommands(
+    verify.stdout + verify.stderr,
+    /(?:from its last snapshot|recover from vault\.db).*\n/,
+  );
+  const [whileStopped = '', whileRunning = ''] = commands.split(/^ *# Start .*\n/m);
+  await server.runShell(whileStopped);
+  await server.start(1);
+  await server.put('ready', 'yes');
+  // That command reads the key from a terminal, and `start` has already unsealed the server.
+  await server.runShell(whileRunning.replace(/^ *vault operator unseal$/m, ''));
+}
+
+async function expectRecovered(server: Server): Promise<void> {
+  await server.put('shape', 'round');
+  expect([await server.get('color'), await server.get('shape')]).toEqual(['blue', 'round']);
+  expect(await server.countVoters()).toBe(1);
+}
+
+/** Returns the indented lines that follow `introduction`. */
+function parseCommands(output: string, introduction: RegExp): string {
+  const block = output.split(introduction)[1]?.match(/^( {2}.*\n)+/)?.[0];
+  return requirePresent(block, `commands after ${introduction} in:\n${output}`);
+}
