@@ -1,20 +1,22 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Browser, Locator, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { list } from '../../examples/shared-list/list.ts';
 import { connect, createClient } from '../../src/index.ts';
 import { findFreePorts, isPortFree } from '../../src/operate/local/free-ports.ts';
 import { areGone } from '../e2e/commands/cluster-runner.ts';
 import { eventually } from '../support/eventually.ts';
+import { scaled } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { launchChromium } from './chromium.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const ROUNDS = 10;
+/** Each restart loads the library from source, which takes seconds. The third round is the first to lose the majority. */
+const ROUNDS = scaled(3, 10);
 
-it('npm run demo: two browsers and the cluster keep every item while nodes die ten times', async (context) => {
+it('npm run demo: two browsers and the cluster keep every item while nodes die', async (context) => {
   const browser = await launchChromium(context);
   const port = await firstOfFreePorts(4);
   const directory = temporaryDirectory();
@@ -28,9 +30,11 @@ it('npm run demo: two browsers and the cluster keep every item while nodes die t
   for (let round = 0; round < ROUNDS; round++) {
     await add(first, `first before death ${round}`, items);
     await add(second, `second before death ${round}`, items);
-    const victims = [await nodeIn(first, 'leader')];
+    const cards = first.locator('article');
+    const leader = (await first.locator('article[data-state=leader] b').first().textContent()) ?? '';
+    const victims = [cards.filter({ hasText: leader })];
     // Every third time the majority is dead, and nothing can be saved until a node is back.
-    if (round % 3 === 2) victims.push(await nodeIn(first, 'follower'));
+    if (round % 3 === 2) victims.push(cards.filter({ hasNotText: leader }).first());
     for (const node of victims) await node.getByRole('button', { name: 'Kill' }).click();
     await add(first, `first after death ${round}`, items);
     await add(second, `second after death ${round}`, items);
@@ -123,12 +127,6 @@ async function remove(page: Page, text: string, items: Set<string>): Promise<voi
     .nth((await listIn(page)).indexOf(text))
     .click();
   items.delete(text);
-}
-
-/** The card of a node that is in this state now, by its name: its state will change. */
-async function nodeIn(page: Page, state: 'leader' | 'follower'): Promise<Locator> {
-  const name = await page.locator(`article[data-state=${state}] b`).first().textContent();
-  return page.locator('article').filter({ hasText: name ?? '' });
 }
 
 async function allSaved(...pages: readonly Page[]): Promise<void> {
