@@ -26,5 +26,5 @@ it("the README's first commands work on a real cluster", async () => {
   expect(await countVoters()).toBe(5);
   expect(await run('raft top', '--once')).toMatch(/node1.*node2.*node3.*node4.*node5/s);
   expect(await run('raft log inspect node1.log')).toMatch(/put +"color" = "blue"/);
-  expect(await run('raft kv get color', ...NO_DEADLINE)).toBe('blue\n');
+  expect(await run('raft kv get color', ...NO_DEADLINE)).toBe('blue');
 });
