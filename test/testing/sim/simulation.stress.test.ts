@@ -62,4 +62,17 @@ describe('production nodes under random faults', () => {
     expect(violation).toBeUndefined();
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
   });
+
+  it('do the same again with the same seed, and something else with another one', async () => {
+    const options = { seed: 7, nodes: 3, durationMs: 5_000 };
+    const [first, second, other] = [
+      await simulate(options),
+      await simulate(options),
+      await simulate({ ...options, seed: 8 }),
+    ];
+
+    expect(second.transcript).toEqual(first.transcript);
+    expect(second.hash).toBe(first.hash);
+    expect(other.hash).not.toBe(first.hash);
+  });
 });
