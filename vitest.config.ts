@@ -5,7 +5,10 @@ import { ResultsReporter } from './test/support/results-reporter.ts';
 /** Tests that listen or start processes. Each file gets a new worker, so that its clients cannot reach the next test. */
 const WITH_SERVERS = { isolate: true, testTimeout: 300_000 } as const;
 
-/** Stages run in order, so that tests which saturate the processors never cause an election in another test. */
+/**
+ * Stages run in order, so that tests which saturate the processors cause no elections in other tests. The smoke test
+ * shares a stage to keep `npm test` short, and has a long election timeout instead.
+ */
 function defineProject(
   name: string,
   stage: number,
@@ -31,8 +34,12 @@ export default defineConfig({
         setupFiles: ['test/support/forbid-servers.ts'],
       }),
       defineProject('integration', 3, { ...WITH_SERVERS, include: ['test/**/*.integration.test.ts'] }),
-      defineProject('load', 4, { ...WITH_SERVERS, include: ['test/e2e/load/*.test.ts'], maxWorkers: 1 }),
-      defineProject('e2e', 5, { ...WITH_SERVERS, include: ['test/e2e/!(load)/**/*.test.ts'] }),
+      defineProject('load', 4, { ...WITH_SERVERS, include: ['test/e2e/load/**/*.test.ts'], maxWorkers: 1 }),
+      defineProject('e2e', 5, {
+        ...WITH_SERVERS,
+        include: ['test/e2e/**/*.test.ts'],
+        exclude: ['test/e2e/smoke.test.ts', 'test/e2e/load/**'],
+      }),
       defineProject('interop', 6, { ...WITH_SERVERS, include: ['test/interop/**/*.test.ts'] }),
     ],
     setupFiles: ['test/support/seed-properties.ts'],
