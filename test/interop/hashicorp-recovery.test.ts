@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { raft } from '../e2e/commands/runner.ts';
+import { eventually } from '../support/eventually.ts';
 import { requireProgram } from '../support/programs.ts';
 import { ConsulServer, NomadServer, reserveServerPorts, type Server, VaultServer } from './hashicorp-servers.ts';
 
@@ -19,8 +20,8 @@ it.for([
     const survivor: Server = new Kind(await reserveServerPorts());
     const lost = new Kind(await reserveServerPorts());
     await survivor.bootstrapWith(lost);
+    await eventually('both servers vote', async () => (await survivor.countVoters()) === 2 || undefined);
     await survivor.put('color', 'blue');
-    expect(await survivor.countVoters()).toBe(2);
     await lost.kill();
 
     await recoverQuorum(survivor);

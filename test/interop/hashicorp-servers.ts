@@ -51,9 +51,9 @@ export abstract class Server {
     await this.#kill?.();
   }
 
-  /** Runs commands in the shell of this server's operator. Rejects if the last one fails. */
+  /** Runs commands in the shell of this server's operator. Rejects if one fails. */
   async runShell(script: string): Promise<void> {
-    await execa('bash', ['-c', script], { ...this.#buildOptions(), timeout: 110_000 });
+    await execa('bash', ['-ec', script], { ...this.#buildOptions(), timeout: 110_000 });
   }
 
   protected launch(program: string, args: readonly string[], config: object): void {

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { Ended } from './runner.ts';
+import { canReadCheckout } from './runner.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
@@ -36,8 +37,7 @@ async function lockedDirectory(name: string): Promise<string> {
   return path;
 }
 
-// Other users may not be able to read the checkout.
-describe.skipIf(asNobody('--version').code !== 0)('a user without permission', () => {
+describe.runIf(canReadCheckout(NOBODY))('a user without permission', () => {
   it("gets exit code 77 when starting another user's cluster", async () => {
     const dir = await lockedDirectory('raft-data');
     await chmod(dir, 0o755);

@@ -2,7 +2,7 @@ import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft, startRaft, unusedUrl } from './runner.ts';
+import { canReadCheckout, startRaft, unusedUrl } from './runner.ts';
 
 const SERVICE = 12_345;
 
@@ -10,7 +10,7 @@ it('a node that root has run once is started again by its service', async ({ ski
   skip(process.getuid?.() !== 0, 'only root can start a process with another user id');
   const parent = temporaryDirectory();
   await chown(parent, SERVICE, SERVICE);
-  skip((await raft(['--version'], { user: SERVICE, cwd: parent })).code !== 0, 'other users cannot read this checkout');
+  skip(!canReadCheckout({ uid: SERVICE, gid: SERVICE }), 'other users cannot read this checkout');
   const dataDir = join(parent, 'data');
   await mkdir(dataDir);
   await chown(dataDir, SERVICE, SERVICE);

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -182,4 +182,9 @@ function firstLine(child: ChildProcess, ended: Promise<Ended>, pattern: RegExp):
     }
     void ended.then((end) => reject(new Error(`No line matches ${pattern}: ${JSON.stringify(end)}`)));
   });
+}
+
+/** Whether a user can run Node and read this checkout. It does not run raft, whose failure must not skip a test. */
+export function canReadCheckout(user: { readonly uid?: number; readonly gid?: number }): boolean {
+  return spawnSync(process.execPath, ['--check', RUN], { ...user, cwd: '/' }).status === 0;
 }

@@ -88,12 +88,15 @@ describe.each(DISKS)('a data directory $name', ({ make }) => {
     const disk = await make();
     await withTenEntries(disk);
     await flipBit(disk, 'state', 20);
-    await expect(open(disk)).rejects.toMatchObject({ code: 'damaged', message: /data\/state is damaged/ });
+    await expect(open(disk)).rejects.toMatchObject({
+      code: 'damaged',
+      message: expect.stringMatching(/data\/state is damaged/),
+    });
     await flipBit(disk, 'state', 20);
     await flipBit(disk, 'node.json', 40);
     await expect(open(disk)).rejects.toMatchObject({
       code: 'damaged',
-      message: /data\/node.json is damaged/,
+      message: expect.stringMatching(/data\/node.json is damaged/),
     });
   });
 
