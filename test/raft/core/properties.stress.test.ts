@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { scaled } from '../../support/scale.ts';
+import { scaled, seeds } from '../../support/scale.ts';
 import { walk } from './walk.ts';
 
 const STEPS = 600;
@@ -25,11 +25,9 @@ function transcriptOf(seed: number): string {
   return lines.join('\n');
 }
 
-if (SEED !== undefined) {
-  it(`a random walk over a cluster keeps every property with seed ${SEED}`, () => {
-    walkOrExplain(Number(SEED));
-  });
-}
+it.each(seeds(0, 0))('a random walk over a cluster keeps every property with seed %i', (seed) => {
+  walkOrExplain(seed);
+});
 
 describe.skipIf(SEED !== undefined)('random walks over a cluster with every fault that a sandbox knows', () => {
   for (let first = 1; first <= WALKS; first += BATCH) {
