@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, type TestContext } from 'vitest';
 import { RealCluster } from './real-cluster.ts';
 import type { AtEnd } from './temporary-directory.ts';
 
@@ -21,6 +21,10 @@ export type Release = keyof typeof COMMITS;
 export const hasReleaseHistory = Object.values(COMMITS).every(
   (commit) => spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0,
 );
+
+export function requireReleaseHistory({ skip }: TestContext): void {
+  skip(!hasReleaseHistory, 'needs a clone with its full git history');
+}
 
 /** What this version's tests use of the library of another. */
 type Library = Pick<typeof import('../../src/index.ts'), 'createClient' | 'Credentials'>;

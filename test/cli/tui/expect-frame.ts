@@ -10,5 +10,5 @@ if (IS_REWRITING && process.env.CI !== undefined) throw new Error('Frames are no
 export function expectFrame(name: string, frame: string): void {
   const path = join(import.meta.dirname, 'frames', `${name}.txt`);
   if (IS_REWRITING) writeFileSync(path, `${frame}\n`);
-  expect(`${frame}\n`).toBe(readFileSync(path, 'utf8'));
+  expect(`${frame}\n`, `frames/${name}.txt, which UPDATE_FRAMES=1 rewrites`).toBe(readFileSync(path, 'utf8'));
 }

@@ -4,7 +4,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../src/lib/errors.ts';
@@ -17,115 +17,108 @@ import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
 import { eventually } from '../../support/eventually.ts';
 import { nextRelease } from '../../support/next-release.ts';
-import { hasReleaseHistory, loadRelease } from '../../support/old-release.ts';
+import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 
-it.runIf(hasReleaseHistory)(
-  'what a release adds is used when all nodes have it and the upgrade is finished, and then no older one votes',
-  async () => {
-    const old = (await loadRelease('0.1.0')).program;
-    const next = await nextRelease();
-    const cluster = await RealCluster.start(3, undefined, { program: old, flags: ['--machine', 'echo'] });
-    const [first, second, third] = cluster.nodes;
-    if (first === undefined || second === undefined || third === undefined) throw new Error('There are three');
-    const { client } = cluster;
-    const shout = () => client.command('shout hello').then(({ response }) => decodeUtf8(response), toRaftError);
-    const upgrade = async (node: RealNode) => {
-      await cluster.stop(node);
-      cluster.restart(node, [], next);
-      await cluster.settle();
-    };
+beforeEach(requireReleaseHistory);
 
-    await upgrade(first);
-    await eventually('the new release leads', () => client.transferLeadership(nodeId(first.id)));
-    expect(await shout()).toMatchObject({
-      code: 'unsupported',
-      message: expect.stringContaining(`${second.url}, ${third.url} must be upgraded first`),
-    });
-    await expect(client.finishUpgrade()).rejects.toMatchObject({ code: 'unsupported' });
-
-    await upgrade(second);
-    await upgrade(third);
-    // The last one introduces itself to the leader soon.
-    const unfinished = await eventually('only the end of the upgrade is missing', async () => {
-      const answer = await shout();
-      return answer instanceof RaftError && /is not enabled in this cluster/.test(answer.message) ? answer : undefined;
-    });
-    expect(unfinished.suggestions).toEqual([expect.stringContaining('raft upgrade finish')]);
-
-    expect(await client.finishUpgrade()).toEqual({ level: LEVEL_MAX + 1, isRaised: true });
-    expect(await shout()).toBe('HELLO');
-
-    // The data of a member cannot be used by the old release, which must not vote with it.
-    await cluster.stop(third);
-    cluster.restart(third, [], old);
-    expect(await once(third.process, 'exit')).toEqual([78, null]);
-    cluster.restart(third, [], next);
+it('what a release adds is used when all nodes have it and the upgrade is finished, and then no older one votes', async () => {
+  const old = (await loadRelease('0.1.0')).program;
+  const next = await nextRelease();
+  const cluster = await RealCluster.start(3, undefined, { program: old, flags: ['--machine', 'echo'] });
+  const [first, second, third] = cluster.nodes;
+  if (first === undefined || second === undefined || third === undefined) throw new Error('There are three');
+  const { client } = cluster;
+  const shout = () => client.command('shout hello').then(({ response }) => decodeUtf8(response), toRaftError);
+  const upgrade = async (node: RealNode) => {
+    await cluster.stop(node);
+    cluster.restart(node, [], next);
     await cluster.settle();
-    expect((await client.status(first.url)).members.map(({ part }) => part)).toEqual(Array(3).fill('voter'));
+  };
 
-    // Nor can a new node of the old release join.
-    const { code, stderr } = await runOnce(old, ['--id', '9', '--machine', 'echo', '--join', first.url]);
-    expect(stderr).toContain('is too old for this cluster');
-    expect(code).toBe(78);
-    expect((await client.status(first.url)).members).toHaveLength(3);
-  },
-);
+  await upgrade(first);
+  await eventually('the new release leads', () => client.transferLeadership(nodeId(first.id)));
+  expect(await shout()).toMatchObject({
+    code: 'unsupported',
+    message: expect.stringContaining(`${second.url}, ${third.url} must be upgraded first`),
+  });
+  await expect(client.finishUpgrade()).rejects.toMatchObject({ code: 'unsupported' });
 
-it.runIf(hasReleaseHistory)(
-  'a snapshot of a higher level stops d840308, which would serve another state, and is not damage to it',
-  async () => {
-    const dataDir = join(temporaryDirectory(), 'node');
-    const [id, url] = [nodeId('9'), 'http://127.0.0.1:1'];
-    const members = [{ id, url }];
-    const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
-    const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
-    const state = concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
-    const node = { id, name: 'node9', dataDir };
-    await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
-    const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
-    const later = encodeSnapshot({ ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 }, [
-      state,
-    ]);
-    writeFileSync(join(dataDir, 'snapshots', name), concatBytes([...later]));
-    const before = readdirSync(dataDir, { recursive: true });
+  await upgrade(second);
+  await upgrade(third);
+  // The last one introduces itself to the leader soon.
+  const unfinished = await eventually('only the end of the upgrade is missing', async () => {
+    const answer = await shout();
+    return answer instanceof RaftError && /is not enabled in this cluster/.test(answer.message) ? answer : undefined;
+  });
+  expect(unfinished.suggestions).toEqual([expect.stringContaining('raft upgrade finish')]);
 
-    const { code, stderr } = await runOnce((await loadRelease('0.1.0')).program, ['--id', id], dataDir);
+  expect(await client.finishUpgrade()).toEqual({ level: LEVEL_MAX + 1, isRaised: true });
+  expect(await shout()).toBe('HELLO');
 
-    expect(stderr).toContain('Not a log index');
-    expect(code).toBe(1);
-    expect(readdirSync(dataDir, { recursive: true })).toEqual(before);
-  },
-);
+  // The data of a member cannot be used by the old release, which must not vote with it.
+  await cluster.stop(third);
+  cluster.restart(third, [], old);
+  expect(await once(third.process, 'exit')).toEqual([78, null]);
+  cluster.restart(third, [], next);
+  await cluster.settle();
+  expect((await client.status(first.url)).members.map(({ part }) => part)).toEqual(Array(3).fill('voter'));
 
-it.runIf(hasReleaseHistory)(
-  'cluster up keeps the level of data from 0.1.0, so that it can be rolled back',
-  async () => {
-    const { program } = await loadRelease('0.1.0');
-    await using cluster = await TestCluster.create();
-    const runOld = (line: string) =>
-      promisify(execFile)(process.execPath, [program, ...line.split(' '), '--dir', cluster.dir]);
-    const [port] = await reservePorts(1);
-    await runOld(`cluster up -n 1 --base-port ${port} --detach`);
-    await runOld('kv put color red');
-    await runOld(`snapshot save ${cluster.dir}.snapshot`);
-    await runOld('cluster down');
+  // Nor can a new node of the old release join.
+  const { code, stderr } = await runOnce(old, ['--id', '9', '--machine', 'echo', '--join', first.url]);
+  expect(stderr).toContain('is too old for this cluster');
+  expect(code).toBe(78);
+  expect((await client.status(first.url)).members).toHaveLength(3);
+});
 
-    await cluster.do('cluster up --detach', 'kv put color blue');
-    expect(await cluster.leader()).toMatchObject({ level: 0, levelMax: LEVEL_MAX });
-    await cluster.do('cluster down');
+it('a snapshot of a higher level stops d840308, which would serve another state, and is not damage to it', async () => {
+  const dataDir = join(temporaryDirectory(), 'node');
+  const [id, url] = [nodeId('9'), 'http://127.0.0.1:1'];
+  const members = [{ id, url }];
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
+  const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
+  const state = concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
+  const node = { id, name: 'node9', dataDir };
+  await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
+  const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
+  const later = encodeSnapshot({ ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 }, [
+    state,
+  ]);
+  writeFileSync(join(dataDir, 'snapshots', name), concatBytes([...later]));
+  const before = readdirSync(dataDir, { recursive: true });
 
-    await runOld('cluster up --detach');
-    expect((await runOld('kv get color')).stdout).toBe('blue');
+  const { code, stderr } = await runOnce((await loadRelease('0.1.0')).program, ['--id', id], dataDir);
 
-    await using restored = await TestCluster.create();
-    await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${cluster.dir}.snapshot`);
-    expect(await restored.leader()).toMatchObject({ level: 0 });
-  },
-);
+  expect(stderr).toContain('Not a log index');
+  expect(code).toBe(1);
+  expect(readdirSync(dataDir, { recursive: true })).toEqual(before);
+});
+
+it('cluster up keeps the level of data from 0.1.0, so that it can be rolled back', async () => {
+  const { program } = await loadRelease('0.1.0');
+  await using cluster = await TestCluster.create();
+  const runOld = (line: string) =>
+    promisify(execFile)(process.execPath, [program, ...line.split(' '), '--dir', cluster.dir]);
+  const [port] = await reservePorts(1);
+  await runOld(`cluster up -n 1 --base-port ${port} --detach`);
+  await runOld('kv put color red');
+  await runOld(`snapshot save ${cluster.dir}.snapshot`);
+  await runOld('cluster down');
+
+  await cluster.do('cluster up --detach', 'kv put color blue');
+  expect(await cluster.leader()).toMatchObject({ level: 0, levelMax: LEVEL_MAX });
+  await cluster.do('cluster down');
+
+  await runOld('cluster up --detach');
+  expect((await runOld('kv get color')).stdout).toBe('blue');
+
+  await using restored = await TestCluster.create();
+  await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${cluster.dir}.snapshot`);
+  expect(await restored.leader()).toMatchObject({ level: 0 });
+});
 
 /** Runs a node of another version until it ends by itself. */
 async function runOnce(program: string, flags: readonly string[], dataDir = join(temporaryDirectory(), 'node')) {

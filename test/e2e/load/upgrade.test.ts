@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
@@ -9,10 +9,12 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../../src/raft/model/level.ts';
 import { Counters } from '../../support/counters.ts';
 import { eventually } from '../../support/eventually.ts';
-import { hasReleaseHistory, loadRelease, type OldRelease, startedByOld } from '../../support/old-release.ts';
+import { loadRelease, type OldRelease, requireReleaseHistory, startedByOld } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+beforeEach(requireReleaseHistory);
 
 /** Of each version. */
 const CLIENTS = 2;
@@ -43,7 +45,7 @@ const SCENARIOS = [
 
 for (const { size, isSecure, release } of SCENARIOS) {
   const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
-  it.runIf(hasReleaseHistory)(`${name} are upgraded one by one under load, and go back`, async ({ annotate }) => {
+  it(`${name} are upgraded one by one under load, and go back`, async ({ annotate }) => {
     const old = await loadRelease(release);
     const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
     const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
@@ -72,7 +74,7 @@ for (const { size, isSecure, release } of SCENARIOS) {
   });
 }
 
-it.runIf(hasReleaseHistory).each([
+it.each([
   ['0.1.0', 'this version'],
   ['this version', '0.1.0'],
 ])('a new member of %s gets its state from a leader of %s, as a snapshot', async (version) => {
@@ -93,42 +95,39 @@ it.runIf(hasReleaseHistory).each([
   expect(decodeUtf8(answer)).toContain('"blue"');
 });
 
-it.runIf(hasReleaseHistory)(
-  'a node that was found outdated stays so in 0.2.0, and after the next upgrade',
-  async () => {
-    const { program } = await loadRelease('0.2.0');
-    const cluster = await RealCluster.start(3);
-    const leader = await cluster.leader();
-    const node = requirePresent(
-      cluster.nodes.find((each) => each !== leader),
-      'a follower',
+it('a node that was found outdated stays so in 0.2.0, and after the next upgrade', async () => {
+  const { program } = await loadRelease('0.2.0');
+  const cluster = await RealCluster.start(3);
+  const leader = await cluster.leader();
+  const node = requirePresent(
+    cluster.nodes.find((each) => each !== leader),
+    'a follower',
+  );
+  const readMark = () =>
+    eventually('its status', () =>
+      cluster.client.status(node.url).then(
+        ({ isOutdated }) => isOutdated,
+        () => undefined,
+      ),
     );
-    const readMark = () =>
-      eventually('its status', () =>
-        cluster.client.status(node.url).then(
-          ({ isOutdated }) => isOutdated,
-          () => undefined,
-        ),
-      );
-    await cluster.settle();
-    await eventually(
-      'a peer remembers it',
-      () => readFileSync(join(leader.dataDir, 'peers'), 'utf8').includes(node.id) || undefined,
-    );
-    await cluster.kill(node);
-    cluster.restartBlank(node, ['--peers', cluster.peers]);
-    await eventually('it is told', async () => (await readMark()) || undefined);
-    await eventually('it has saved that', () => existsSync(join(node.dataDir, 'outdated')) || undefined);
-    await cluster.stop(node);
-    for (const other of cluster.running()) await cluster.kill(other);
+  await cluster.settle();
+  await eventually(
+    'a peer remembers it',
+    () => readFileSync(join(leader.dataDir, 'peers'), 'utf8').includes(node.id) || undefined,
+  );
+  await cluster.kill(node);
+  cluster.restartBlank(node, ['--peers', cluster.peers]);
+  await eventually('it is told', async () => (await readMark()) || undefined);
+  await eventually('it has saved that', () => existsSync(join(node.dataDir, 'outdated')) || undefined);
+  await cluster.stop(node);
+  for (const other of cluster.running()) await cluster.kill(other);
 
-    cluster.restart(node, [], program);
-    expect(await readMark()).toBe(true);
-    await cluster.stop(node);
-    cluster.restart(node);
-    expect(await readMark()).toBe(true);
-  },
-);
+  cluster.restart(node, [], program);
+  expect(await readMark()).toBe(true);
+  await cluster.stop(node);
+  cluster.restart(node);
+  expect(await readMark()).toBe(true);
+});
 
 /** Commands that write large values over each other, so that the log grows and the state does not. */
 function* bulk(): Generator<string> {

@@ -8,7 +8,7 @@ import {
   parseLegacyDenial,
   parseStopReason,
 } from '../../../src/lib/text/legacy-messages.ts';
-import { hasReleaseHistory } from '../../support/old-release.ts';
+import { requireReleaseHistory } from '../../support/old-release.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -92,7 +92,8 @@ describe.each([...DENIALS, ...UNCODED])('$text', ({ text, commits, match, expect
     expect(match(text.replaceAll(/[<>]/g, ''))).toEqual(expected);
   });
 
-  it.skipIf(!hasReleaseHistory)('is what the releases sent', () => {
+  it('is what the releases sent', (context) => {
+    requireReleaseHistory(context);
     expect(commits.filter((commit) => !hasLiteral(grepRelease(commit, text), text))).toEqual([]);
   });
 });
