@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -11,7 +12,7 @@ export class TempDir {
   }
 
   static async make(): Promise<TempDir> {
-    return new TempDir(await mkdtemp(join(tmpdir(), 'raft-inspect-')));
+    return new TempDir(await mkdtemp(join(realpathSync.native(tmpdir()), 'raft-inspect-')));
   }
 
   /** Writes a file, with the directories that lead to it; returns its path. */

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -8,7 +8,8 @@ export type AtEnd = (cleanUp: () => Promise<void> | void) => void;
 
 /** A directory of the test's own, removed when it ends. */
 export function temporaryDirectory(atEnd: AtEnd = onTestFinished): string {
-  const directory = mkdtempSync(join(tmpdir(), 'raft-test-'));
+  // The system's path may contain a symbolic link (macOS) or a short name such as `RUNNER~1` (Windows).
+  const directory = mkdtempSync(join(realpathSync.native(tmpdir()), 'raft-test-'));
   atEnd(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }
