@@ -51,8 +51,7 @@ function loadZone(name: string): TimeZone {
   if (zone !== undefined) return zone;
   const getOffsetMs = parseZoneRule(name);
   if (getOffsetMs !== undefined) return { getOffsetMs, isExact: true };
-  if (!hasZoneFiles() && isKnownToNode(name))
-    return { getOffsetMs: (timeMs) => -new Date(timeMs).getTimezoneOffset() * 60_000, isExact: true };
+  if (!hasZoneFiles() && isKnownToNode(name)) return { getOffsetMs: createNodeOffsetLookup(name), isExact: true };
   return {
     getOffsetMs: parseZoneRule(`${name},${DEFAULT_DST_DATES}`) ?? (() => 0),
     isExact: UTC_NAME_PATTERN.test(name),
@@ -61,6 +60,18 @@ function loadZone(name: string): TimeZone {
 
 function isKnownToNode(name: string): boolean {
   return name === SYSTEM_ZONE_FILE || Intl.supportedValuesOf('timeZone').includes(name);
+}
+
+function createNodeOffsetLookup(name: string): TimeZone['getOffsetMs'] {
+  if (process.env.TZ !== `:${name}` || name === SYSTEM_ZONE_FILE)
+    return (timeMs) => -new Date(timeMs).getTimezoneOffset() * 60_000;
+  // On Windows, `Date` uses UTC if TZ begins with a colon.
+  const { format } = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+  return (timeMs) => {
+    if (Number.isNaN(new Date(timeMs).getTime())) return Number.NaN;
+    const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(format(timeMs)) ?? [];
+    return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+  };
 }
 
 function readZoneFile(path: string): TimeZone | undefined {
