@@ -16,7 +16,7 @@ it.each(['.', 'member', 'member/wal'])('finds both the log and the database from
 
 it('finds the database through a link to the log', async () => {
   const link = join(temporaryDirectory(), 'wal');
-  symlinkSync(join(DATA, 'member/wal'), link);
+  symlinkSync(join(DATA, 'member/wal'), link, 'junction');
   const path = realpathSync(join(DATA, 'member/snap/db'));
   expect((await findRemains(link, link)).databases).toMatchObject([{ path }]);
 });
