@@ -1,4 +1,5 @@
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -10,6 +11,7 @@ export type AtEnd = (cleanUp: () => Promise<void> | void) => void;
 export function temporaryDirectory(atEnd: AtEnd = onTestFinished): string {
   // The system's path may contain a symbolic link (macOS) or a short name such as `RUNNER~1` (Windows).
   const directory = mkdtempSync(join(realpathSync.native(tmpdir()), 'raft-test-'));
-  atEnd(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  // Windows may keep a directory until its files are closed, and `rmSync` would block a stream that is closing one.
+  atEnd(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }

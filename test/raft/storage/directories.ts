@@ -1,16 +1,33 @@
+import { onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import type { Disk } from '../../../src/raft/storage/disk.ts';
+import type { Disk, DiskFile } from '../../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { type OpenedStorage, openStorage } from '../../../src/raft/storage/open-storage.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
 
+/** A disk in a temporary directory. Files that the test leaves open are closed, so that Windows can remove it. */
+export async function createRealDisk(): Promise<Disk> {
+  const disk = await NodeDisk.create(temporaryDirectory());
+  const openFile = disk.open.bind(disk);
+  const files: (DiskFile | undefined)[] = [];
+  disk.open = async (path, options) => {
+    const file = await openFile(path, options);
+    files.push(file);
+    return file;
+  };
+  onTestFinished(async () => {
+    for (const file of files) await file?.close();
+  });
+  return disk;
+}
+
 /** Both disks, each made anew for every test. */
 export const DISKS = [
   {
     name: 'on the real disk',
-    make: (): Promise<Disk> => NodeDisk.create(temporaryDirectory()),
+    make: (): Promise<Disk> => createRealDisk(),
   },
   { name: 'on the fake disk', make: async (): Promise<Disk> => new FakeDisk({ seed: 1 }).mount() },
 ];

@@ -8,6 +8,7 @@ import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+import { createRealDisk } from './directories.ts';
 
 const directories: string[] = [];
 
@@ -29,7 +30,7 @@ async function create(disk: Disk, path: string): Promise<DiskFile> {
 const DISKS = [
   {
     name: 'the real disk',
-    make: async (): Promise<Disk> => await NodeDisk.create(await temporaryDirectory()),
+    make: createRealDisk,
   },
   { name: 'the fake disk', make: async (): Promise<Disk> => new FakeDisk({ seed: 1 }).mount() },
 ];
@@ -138,7 +139,7 @@ describe('the real disk', () => {
   });
 
   it('asks the system for each sync', async () => {
-    const disk = await NodeDisk.create(await temporaryDirectory());
+    const disk = await createRealDisk();
     const file = await create(disk, 'data');
     const fdatasync = vi.spyOn(fs, 'fdatasync');
     const fsync = vi.spyOn(fs, 'fsync');
@@ -150,7 +151,7 @@ describe('the real disk', () => {
   });
 
   it('writes durably through a descriptor that returns only then', async () => {
-    const disk = await NodeDisk.create(await temporaryDirectory());
+    const disk = await createRealDisk();
     const file = await create(disk, 'data');
     const open = vi.spyOn(fs, 'open');
     const write = vi.spyOn(fs, 'write');
@@ -170,7 +171,7 @@ describe('the real disk', () => {
   });
 
   it('waits with closing for the reads that are under way', async () => {
-    const file = await create(await NodeDisk.create(await temporaryDirectory()), 'data');
+    const file = await create(await createRealDisk(), 'data');
     await file.pwrite(0, new Uint8Array(1024 * 1024).fill(7));
     const reads = Array.from({ length: 20 }, () => file.pread(0, 1024 * 1024));
     await file.close();
@@ -178,7 +179,7 @@ describe('the real disk', () => {
   });
 
   it.runIf(process.platform !== 'win32')('continues a write that the system took only in part', async () => {
-    const file = await create(await NodeDisk.create(await temporaryDirectory()), 'data');
+    const file = await create(await createRealDisk(), 'data');
     const write = fs.write.bind(fs);
     const sizes: number[] = [];
     const short = (fd: number, bytes: Uint8Array, from: number, length: number, at: number, done: () => void) => {

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
@@ -9,7 +9,7 @@ import { Inspected } from '../inspected.ts';
 
 async function showFile(path: string | LogLocation, keys: string, rows = 50): Promise<string> {
   const inspector = await Inspected.open(path, { columns: 160, rows });
-  onTestFinished(() => inspector.close());
+  using _ = { [Symbol.dispose]: () => inspector.close() };
   await inspector.press(keys);
   return inspector.frame;
 }
@@ -70,7 +70,7 @@ it('aligns keys and values, by their width on the screen, and keeps what a searc
   await using dir = await TempDir.make();
   const path = await dir.write('log', encodeFrames(entriesOf(commands.map((text) => [1, text]))));
   const inspector = await Inspected.open(path, { columns: 160, rows: 50 });
-  onTestFinished(() => inspector.close());
+  using _ = { [Symbol.dispose]: () => inspector.close() };
   await inspector.press('/t "a" = "1<enter>');
   const rows = ['put    "a"      = "1"', 'delete "a"', 'put    "日本"   = "2"', `put    "${'k'.repeat(40)}" = "3"`];
   for (const row of rows) expect(inspector.frame).toContain(`1  ${row}`);
