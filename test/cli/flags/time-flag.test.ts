@@ -125,7 +125,7 @@ it('refuses a local time that occurs twice, and says which times it can be', () 
   expect(parseTime('2026-10-25 03:30').toISOString()).toBe('2026-10-25T02:30:00.000Z');
 });
 
-it.each([
+it.for<[string, string, string]>([
   [':/usr/share/zoneinfo/Europe/Berlin', '2026-07-01 14:00:00', '+02:00'],
   ['/usr/share/zoneinfo/Australia/Sydney', '2026-01-01 14:00:00', '+11:00'],
   [':America/St_Johns', '2026-01-01 14:00:00', '-03:30'],
@@ -140,7 +140,8 @@ it.each([
   ['<+0330>-3:30', '2026-07-01 14:00:00', '+03:30'],
   ['UTC+3', '2026-07-01 14:00:00', '-03:00'],
   ['', '2026-07-01 14:00:00', 'UTC'],
-])('with TZ=%s, reads and prints %s as %s', (zone, local, offset) => {
+])('with TZ=%s, reads and prints %s as %s', ([zone, local, offset], { skip }) => {
+  skip(process.platform === 'win32' && zone.includes('/zoneinfo/'), 'Windows has no zone files');
   vi.stubEnv('TZ', zone);
   const timeMs = Date.parse(`${local} ${offset}`);
   expect(parseTime(local).getTime()).toBe(timeMs);

@@ -42,7 +42,8 @@ it('a file that is refused before it has its name is removed', async () => {
   expect(await readdir(dir)).toEqual([]);
 });
 
-it('a replaced file keeps its mode', async () => {
+// Windows has no permission bits.
+it.skipIf(process.platform === 'win32')('a replaced file keeps its mode', async () => {
   const path = join(temporaryDirectory(), 'x');
   await writeFile(path, 'a');
   await chmod(path, 0o640);

@@ -6,9 +6,13 @@ import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
 
-it.each(['the first file', 'the last file', 'the directory'])(
+it.for(['the first file', 'the last file', 'the directory'])(
   'a store knows that a start would not find its log any more: %s is deleted',
-  async (what) => {
+  async (what, { skip }) => {
+    skip(
+      process.platform === 'win32' && what !== 'the first file',
+      'on Windows, an open file may outlast its deletion',
+    );
     const directory = mkdtempSync(join(tmpdir(), 'raft-deleted-log-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const { store } = await openStorage(await NodeDisk.create(directory), STORAGE_OPTIONS);

@@ -74,8 +74,9 @@ describe.each(DISKS)('$name', ({ make }) => {
     expect(await file.pread(0, 10)).toEqual(Uint8Array.of(97, 98, 0, 0, 0, 0, 122));
   });
 
-  it('replaces a file by another in one step, while readers of the old one keep it', async () => {
+  it('replaces a file by another in one step, while readers of the old one keep it', async ({ skip }) => {
     const disk = await make();
+    skip(process.platform === 'win32' && disk instanceof NodeDisk, 'Windows cannot replace an open file');
     const old = await create(disk, 'state');
     await old.pwrite(0, encodeUtf8('old'));
     const fresh = await create(disk, 'state.new');
@@ -150,7 +151,8 @@ describe('the real disk', () => {
     expect(fsync).toHaveBeenCalledTimes(1);
   });
 
-  it('writes durably through a descriptor that returns only then', async () => {
+  // Other systems write and then flush: see `getDurableWriteFlags`.
+  it.runIf(process.platform === 'linux')('writes durably through a descriptor that returns only then', async () => {
     const disk = await createRealDisk();
     const file = await create(disk, 'data');
     const open = vi.spyOn(fs, 'open');
