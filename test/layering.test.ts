@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { toSlashPath } from '../src/lib/sys/platform/files.ts';
 
 // The numbers in this file are those of the rules in docs/internals/architecture.md. Paths are relative to `src`.
 
@@ -68,7 +69,7 @@ function findViolations(tree: Tree): string[] {
 
 function listImports(path: string, text: string): string[] {
   return ts.preProcessFile(text, true, true).importedFiles.flatMap(({ fileName }) => {
-    if (fileName.startsWith('.')) return join(path, '..', fileName);
+    if (fileName.startsWith('.')) return posix.join(path, '..', fileName);
     return fileName.startsWith('node:') ? fileName : [];
   });
 }
@@ -150,9 +151,9 @@ function findCycles(graph: Graph): string[] {
 
 describe('the source tree', () => {
   it('follows the layering rules', () => {
-    const paths = readdirSync(SOURCE_ROOT, { recursive: true, encoding: 'utf8' }).filter((path) =>
-      /\.tsx?$/.test(path),
-    );
+    const paths = readdirSync(SOURCE_ROOT, { recursive: true, encoding: 'utf8' })
+      .map(toSlashPath)
+      .filter((path) => /\.tsx?$/.test(path));
     expect(paths).toContain('raft/core/step.ts');
     const tree = new Map(paths.map((path) => [path, readFileSync(join(SOURCE_ROOT, path), 'utf8')]));
     expect(findViolations(tree)).toEqual([]);

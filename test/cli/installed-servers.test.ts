@@ -28,7 +28,7 @@ describe('an installed server that nobody has named', () => {
     { isTTY: false, isJson: false },
     { isTTY: true, isJson: true },
   ])('is only suggested to a script: %o', (options) => {
-    const suggestions = [expect.stringMatching(/^raft log verify .*\/opt\/vault\/data /)];
+    const suggestions = [expect.stringMatching(/^raft log verify (.*\/opt\/vault\/data|'.*\\opt\\vault\\data') /)];
     expect(() => discover(options)).toThrow(expect.objectContaining({ code: 'usage', suggestions }));
   });
 });

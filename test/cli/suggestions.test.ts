@@ -1,13 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { appendClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
+import { quoteShellArg } from '../../src/lib/text/quote.ts';
 import { problemOf } from '../support/calls.ts';
 
 const SOURCES = join(import.meta.dirname, '../../src');
 const MENTION = /\braft (cluster|command|config|kv|leader|status)\b(?! --help)/g;
-const PLACE = ' --dir /the/place';
+const PLACE = ` --dir ${quoteShellArg(resolve('/the/place'))}`;
 /** Suggested commands that need no cluster: at the beginning of a text, or after a colon. */
 const ELSEWHERE = /(?<=^|: )raft ((?:log|node) .*?)(?=$| {3}#| names | lists | prints | …)/g;
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join, normalize } from 'node:path';
+import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { documents, proseOf, ROOT, readDocument } from './markdown.ts';
 
@@ -25,7 +25,7 @@ function anchorsOf(markdown: string): ReadonlySet<string> {
 /** What is wrong with a link, or undefined. */
 function problemOf(document: string, target: string): string | undefined {
   const [path = '', anchor] = target.split('#');
-  const file = path === '' ? document : normalize(join(document, '..', path));
+  const file = path === '' ? document : posix.join(document, '..', path);
   if (file.startsWith('..') || !existsSync(join(ROOT, file))) return `${target}: there is no ${file}`;
   if (anchor === undefined || anchorsOf(readDocument(file)).has(anchor)) return undefined;
   return `${target}: ${file} has no such heading`;
@@ -35,7 +35,7 @@ it.each([
   ['docs/README.md', (page: string) => !/\/decisions\/\d/.test(page)],
   ['docs/internals/decisions/README.md', (page: string) => page.includes('/decisions/')],
 ])('the index %s links to each of its pages', (index, isListed) => {
-  const linked = linksOf(readDocument(index)).map((target) => normalize(join(index, '..', target)));
+  const linked = linksOf(readDocument(index)).map((target) => posix.join(index, '..', target));
   const pages = documents().filter((page) => page.startsWith('docs/') && page !== index && isListed(page));
   expect(pages.length).toBeGreaterThan(10);
   expect(pages.filter((page) => !linked.includes(page))).toEqual([]);

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../src/lib/assert.ts';
+import { toSlashPath } from '../../src/lib/sys/platform/files.ts';
 
 export const ROOT: string = join(import.meta.dirname, '../..');
 
@@ -16,7 +17,7 @@ export function documents(): readonly string[] {
   const docs = ['docs', 'src'].flatMap((folder) =>
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.md'))
-      .map((name) => `${folder}/${name}`),
+      .map((name) => `${folder}/${toSlashPath(name)}`),
   );
   return [...top, ...docs].sort();
 }

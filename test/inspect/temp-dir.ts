@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { toSlashPath } from '../../src/lib/sys/platform/files.ts';
 
 /** A directory of a test's own, which goes with it. */
 export class TempDir {
@@ -13,6 +14,11 @@ export class TempDir {
 
   static async make(): Promise<TempDir> {
     return new TempDir(await mkdtemp(join(realpathSync.native(tmpdir()), 'raft-inspect-')));
+  }
+
+  /** The path as repair advice prints it. */
+  get slashPath(): string {
+    return toSlashPath(this.path);
   }
 
   /** Writes a file, with the directories that lead to it; returns its path. */

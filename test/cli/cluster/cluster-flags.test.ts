@@ -1,38 +1,41 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { appendClusterFlags, pickClusterFlags } from '../../../src/cli/cluster/cluster-flags.ts';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { commands } from '../../support/calls.ts';
 
 describe('a suggested command', () => {
   const DIR = { dir: '/clusters/one' };
+  const QUOTED_DIR = quoteShellArg(resolve('/clusters/one'));
+  const QUOTED_CA = quoteShellArg(resolve('/clusters/one/tls'));
   const SERVER = { server: ['http://127.0.0.1:1', 'http://127.0.0.1:2'] };
 
   it('repeats --dir before the comment', () => {
-    expect(appendClusterFlags('raft leader show', DIR)).toBe('raft leader show --dir /clusters/one');
+    expect(appendClusterFlags('raft leader show', DIR)).toBe(`raft leader show --dir ${QUOTED_DIR}`);
     expect(appendClusterFlags('See which nodes answer: raft status', DIR)).toBe(
-      'See which nodes answer: raft status --dir /clusters/one',
+      `See which nodes answer: raft status --dir ${QUOTED_DIR}`,
     );
     expect(appendClusterFlags('raft config get   # names the members', DIR)).toBe(
-      'raft config get --dir /clusters/one   # names the members',
+      `raft config get --dir ${QUOTED_DIR}   # names the members`,
     );
     expect(appendClusterFlags('raft status', { dir: 'a b' })).toBe(`raft status --dir '${resolve('a b')}'`);
   });
 
   it('repeats it for each command in a line', () => {
     expect(appendClusterFlags('raft config remove 7   # then add it again: raft config add URL', DIR)).toBe(
-      'raft config remove 7 --dir /clusters/one   # then add it again: raft config add URL --dir /clusters/one',
+      `raft config remove 7 --dir ${QUOTED_DIR}   # then add it again: raft config add URL --dir ${QUOTED_DIR}`,
     );
   });
 
   it('repeats it for commands that follow each other, also with a variable', () => {
     expect(appendClusterFlags('raft cluster down && A_B=--c=1 raft cluster start   # again', DIR)).toBe(
-      'raft cluster down --dir /clusters/one && A_B=--c=1 raft cluster start --dir /clusters/one   # again',
+      `raft cluster down --dir ${QUOTED_DIR} && A_B=--c=1 raft cluster start --dir ${QUOTED_DIR}   # again`,
     );
   });
 
   it('repeats the default directory if the user gave it, because RAFT_SERVER would override it', () => {
     expect(appendClusterFlags('raft config get', { dir: 'raft-data' })).toBe(
-      `raft config get --dir ${resolve('raft-data')}`,
+      `raft config get --dir ${quoteShellArg(resolve('raft-data'))}`,
     );
   });
 
@@ -46,10 +49,10 @@ describe('a suggested command', () => {
 
   it('names the certificate authority of the cluster', () => {
     expect(appendClusterFlags('raft tls issue NAME --role read', DIR)).toBe(
-      'raft tls issue NAME --role read --ca /clusters/one/tls',
+      `raft tls issue NAME --role read --ca ${QUOTED_CA}`,
     );
     expect(appendClusterFlags('raft tls renew   # then copy the new file', DIR)).toBe(
-      'raft tls renew /clusters/one/tls   # then copy the new file',
+      `raft tls renew ${QUOTED_CA}   # then copy the new file`,
     );
     for (const line of ['raft tls renew', 'raft tls issue NAME --role read'])
       expect(appendClusterFlags(line, SERVER)).toBe(line);
@@ -68,7 +71,7 @@ describe('a suggested command', () => {
       const certificate = only('server', ' --tls ann.pem');
 
       expect(appendClusterFlags(command, { ...DIR, tls })).toBe(
-        `${command}${only('dir', ' --dir /clusters/one')}${certificate}`,
+        `${command}${only('dir', ` --dir ${QUOTED_DIR}`)}${certificate}`,
       );
       expect(appendClusterFlags(command, { ...SERVER, tls })).toBe(
         `${command}${only('server', ` --server ${SERVER.server.join(',')}`)}${certificate}`,
@@ -87,7 +90,7 @@ describe('a suggested command', () => {
 
   it('repeats it in every line of a text', () => {
     expect(appendClusterFlags('Next:\n  raft cluster down\n  raft recover apply node1', DIR)).toBe(
-      'Next:\n  raft cluster down --dir /clusters/one\n  raft recover apply node1 --dir /clusters/one',
+      `Next:\n  raft cluster down --dir ${QUOTED_DIR}\n  raft recover apply node1 --dir ${QUOTED_DIR}`,
     );
   });
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { findLog } from '../../../src/cli/log/find-log.ts';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 
 it('names the nodes of the cluster to whoever names none of them', async () => {
@@ -27,6 +28,6 @@ it('names the nodes, and how to name one, to whoever names the directory of thei
   await expect(findLog(cluster, undefined, () => {})).rejects.toMatchObject({
     code: 'no-such-file',
     message: `${cluster} is a cluster directory, not a log.`,
-    suggestions: [`Use the directory of one node, such as ${cluster}/node1.`],
+    suggestions: [`Use the directory of one node, such as ${quoteShellArg(join(cluster, 'node1'))}.`],
   });
 });

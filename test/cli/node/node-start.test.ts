@@ -7,7 +7,9 @@ describe('the command that starts a new node', () => {
   const command = (url: string) => suggestStartCommand({ id: '1', url, dataDir: '/data' });
 
   it('has the certificate that an https address needs', () => {
-    expect(command('https://10.0.0.1')).toMatch(/ --listen 10\.0\.0\.1:443 --tls \/\S+\/node-1\.pem$/);
+    expect(command('https://10.0.0.1')).toMatch(
+      / --listen 10\.0\.0\.1:443 --tls (\/\S+\/node-1\.pem|'\w:\\.+\\node-1\.pem')$/,
+    );
   });
 
   it('says that other machines may connect without TLS, if the address is one for them', () => {

@@ -7,6 +7,8 @@ import { describe, expect, it } from 'vitest';
 import { diffLogs } from '../../../src/inspect/report/diff.ts';
 import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../../src/inspect/report/recovery-source.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
+import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -106,7 +108,10 @@ it('finds the database in a copy of `member` that has no log', async () => {
   renameSync(join(createNewer(removeLog), 'member'), copy);
 
   const { best } = await choose(BEHIND, copy);
-  expect(best).toMatchObject({ log: copy, command: expect.stringContaining(`snapshot restore ${copy}/snap/db `) });
+  expect(best).toMatchObject({
+    log: copy,
+    command: expect.stringContaining(`snapshot restore ${toSlashPath(copy)}/snap/db `),
+  });
 });
 
 it('needs no salvage of an unreadable member if a majority is intact, but does not count a copy twice', async () => {
@@ -146,7 +151,7 @@ it('salvages all members instead of rebuilding one, if an unreadable member may 
   const [rebuildable, unreadable] = [createNewer(damageLastRecord), createNewer(removeLog, zeroDatabase)];
   const { rescue } = await choose(rebuildable, unreadable);
 
-  expect(rescue?.steps.join()).toContain(`raft log salvage ${unreadable} ${rebuildable} `);
+  expect(rescue?.steps.join()).toContain(`raft log salvage ${toSlashPath(unreadable)} ${quoteShellArg(rebuildable)} `);
 });
 
 describe("a member with another cluster's database", () => {
@@ -163,8 +168,8 @@ describe("a member with another cluster's database", () => {
     for (const { best, rescue } of [await choose(BEHIND, mixedUp), await choose(mixedUp)]) {
       expect(best?.log).not.toBe(mixedUp);
       expect(rescue?.steps.filter((step) => step.startsWith('  '))).toEqual([
-        `  mv ${mixedUp}/member/snap/db ${mixedUp}/member/db.other`,
-        `  mv ${mixedUp}/member/wal ${mixedUp}/member/wal.other`,
+        `  mv ${toSlashPath(mixedUp)}/member/snap/db ${toSlashPath(mixedUp)}/member/db.other`,
+        `  mv ${toSlashPath(mixedUp)}/member/wal ${toSlashPath(mixedUp)}/member/wal.other`,
       ]);
     }
   });

@@ -6,6 +6,7 @@ import { diffLogs } from '../../../src/inspect/report/diff.ts';
 import { maySplitFrom } from '../../../src/inspect/report/log-standing.ts';
 import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../../src/inspect/report/recovery-source.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
+import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { TempDir } from '../temp-dir.ts';
 
@@ -79,7 +80,7 @@ describe('the server to recover from', () => {
 describe('the command that writes peers.json', () => {
   it('checks that the server is stopped, and keeps a copy, before it writes', async () => {
     const { best } = await compare([N1, N3]);
-    const steps = best?.command.replaceAll(`${join(dir.path, N1)}/server/`, '').split('\n');
+    const steps = best?.command.replaceAll(`${toSlashPath(join(dir.path, N1))}/server/`, '').split('\n');
     expect(steps?.slice(1, 7)).toEqual([
       `peers=${N1_PEERS} &&`,
       expect.stringMatching(/test ! -e before-recovery .* have already run/),

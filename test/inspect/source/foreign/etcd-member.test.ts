@@ -6,6 +6,7 @@ import { checkStateFile } from '../../../../src/inspect/source/foreign/state-fil
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
+import { toSlashPath } from '../../../../src/lib/sys/platform/files.ts';
 import { WalWriter } from '../../../support/etcd-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 
@@ -122,8 +123,8 @@ describe('a member of etcd', () => {
       code: 'damaged',
       suggestions: expect.arrayContaining([
         expect.stringMatching(/ member remove "\$\{MEMBER_ID:\?/),
-        `  mv -T ${dir.path}/member ${dir.path}/member.old &&`,
-        expect.stringContaining(`snapshot restore ${dir.path}/member/snap/db --skip-hash-check`),
+        `  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old &&`,
+        expect.stringContaining(`snapshot restore ${dir.slashPath}/member/snap/db --skip-hash-check`),
       ]),
     });
   });
@@ -133,9 +134,9 @@ describe('a member of etcd', () => {
     cpSync(join(FIXTURES, 'end-lost'), dir.path, { recursive: true });
     for (const name of ['member.old', 'member.old2', 'new']) mkdirSync(join(dir.path, name));
     const { advice } = await verdictOn(dir.path);
-    expect(advice).toContain(`  mv -T ${dir.path}/member ${dir.path}/member.old3 &&`);
+    expect(advice).toContain(`  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old3 &&`);
     expect(advice).toContain(
-      `  mv -T ${dir.path}/member ${dir.path}/member.old3 && mv ${dir.path}/new2/member ${dir.path}/ && rmdir ${dir.path}/new2 &&`,
+      `  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old3 && mv ${dir.slashPath}/new2/member ${dir.slashPath}/ && rmdir ${dir.slashPath}/new2 &&`,
     );
   });
 
@@ -144,15 +145,15 @@ describe('a member of etcd', () => {
     cpSync(join(FIXTURES, 'kubernetes/member'), dir.path, { recursive: true });
     const { ok, failure, advice } = await verdictOn(dir.path);
     expect(ok).toBe(false);
-    expect(failure).toContain(`etcd would start empty: it looks for wal and snap in ${dir.path}/member`);
-    const move = `  mkdir -m 700 ${dir.path}/member && mv ${dir.path}/wal ${dir.path}/snap ${dir.path}/member/ &&`;
+    expect(failure).toContain(`etcd would start empty: it looks for wal and snap in ${dir.slashPath}/member`);
+    const move = `  mkdir -m 700 ${dir.slashPath}/member && mv ${dir.slashPath}/wal ${dir.slashPath}/snap ${dir.slashPath}/member/ &&`;
     expect(advice).toContain(move);
 
     // etcd was started on them.
     cpSync(join(FIXTURES, 'kubernetes/member'), join(dir.path, 'member'), { recursive: true });
     const started = await verdictOn(dir.path);
     expect(started.ok).toBe(true);
-    expect(started.advice).toContain(`  mv -T ${dir.path}/member ${dir.path}/member.old &&`);
+    expect(started.advice).toContain(`  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old &&`);
     expect(started.advice).toContain(move);
   });
 
@@ -184,7 +185,7 @@ describe('a member of etcd', () => {
   });
 
   it('gets advice with all that its files know', async () => {
-    const directory = join(FIXTURES, 'end-lost');
+    const directory = toSlashPath(join(FIXTURES, 'end-lost'));
     const { advice } = await verdictOn(directory);
     const etcdctl = '  etcdctl --endpoints=http://127.0.0.1:43030,http://127.0.0.1:43020';
     expect(advice.join()).toContain(`|| ${etcdctl.trim()} member remove bc1f94b7f713fbd3; } &&`);
@@ -202,7 +203,7 @@ describe('a member of etcd', () => {
     cpSync(join(FIXTURES, 'end-lost'), dir.path, { recursive: true });
     await dir.write('member.old/snap/db', new Uint8Array());
     const { advice } = await verdictOn(dir.path);
-    expect(advice.join('\n')).toContain(`mv -T ${dir.path}/member ${dir.path}/member.old2 && mv `);
+    expect(advice.join('\n')).toContain(`mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old2 && mv `);
     expect(advice.at(-1)).toMatch(/ is now member\.old2\/snap\/db\. .* from that file/);
   });
 });

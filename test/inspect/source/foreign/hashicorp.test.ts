@@ -11,6 +11,7 @@ import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts
 import { tailLog } from '../../../../src/inspect/source/tail-log.ts';
 import { suggestServerReplacement } from '../../../../src/inspect/systems/hashicorp/startup/advice.ts';
 import { diagnoseHashicorpStartup } from '../../../../src/inspect/systems/hashicorp/startup/diagnose-startup.ts';
+import { toSlashPath } from '../../../../src/lib/sys/platform/files.ts';
 import { SegmentWriter, segmentFile } from '../../../support/raft-wal.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
 
@@ -101,12 +102,12 @@ describe('whether a server would start', () => {
     while (step.done !== true) step = await reports.next();
     await dir[Symbol.asyncDispose]();
     const { ok, failure, advice, states = [] }: VerifyOutcome = step.value;
-    const text = advice.join('\n').replaceAll(dir.path, 'DIR');
+    const text = advice.join('\n').replaceAll(dir.slashPath, 'DIR');
     return {
       ok,
       failure,
       text,
-      states: states.map((state) => `${state.ok} ${state.file.slice(dir.path.length + 1)}`),
+      states: states.map((state) => `${state.ok} ${toSlashPath(state.file).slice(dir.path.length + 1)}`),
     };
   }
 
@@ -232,13 +233,15 @@ describe('whether a server would start', () => {
     await cp(join(FIXTURES, 'consul'), dir.path, { recursive: true });
     await dir.write('raft/peers.info', new Uint8Array());
     await rm(join(dir.path, 'raft/raft.db'));
-    const moved = `${dir.path}/damaged/${NEWEST}`;
+    const moved = `${dir.slashPath}/damaged/${NEWEST}`;
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
       code: 'no-such-file',
       suggestions: [
         expect.stringContaining('If the other servers are running, start this one'),
         expect.stringMatching(/^If it is the only one, do not start it yet, .* after entry 84 \(2026-.*Z\) are lost/),
-        expect.stringContaining(` && mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/ &&`),
+        expect.stringContaining(
+          ` && mkdir ${dir.slashPath}/damaged && mv ${dir.slashPath}/raft ${dir.slashPath}/damaged/ &&`,
+        ),
         expect.stringContaining(`  (cd ${moved} && sha256sum `),
         expect.stringContaining('# Start Consul'),
         expect.stringContaining(` && consul snapshot restore ${moved}/state.snap `),

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findInstalledServers } from '../../../../src/inspect/source/foreign/installed-servers.ts';
+import { toSlashPath } from '../../../../src/lib/sys/platform/files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 /** Finds the servers of a machine with these files. Paths in the result are as on that machine. */
@@ -11,7 +12,9 @@ function findServers(files: Readonly<Record<string, string>>): unknown {
     mkdirSync(join(root, dirname(path)), { recursive: true });
     writeFileSync(join(root, path), text);
   }
-  return JSON.parse(JSON.stringify(findInstalledServers(root).servers).replaceAll(root, ''));
+  return JSON.parse(JSON.stringify(findInstalledServers(root).servers), (_, value) =>
+    typeof value === 'string' ? toSlashPath(value.replaceAll(root, '')) : value,
+  );
 }
 
 const MANIFEST = `
