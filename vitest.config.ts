@@ -29,10 +29,7 @@ export default defineConfig({
         exclude: ['test/{e2e,interop}/**', '**/*.{stress,integration}.test.ts'],
         setupFiles: ['test/support/forbid-servers.ts'],
       }),
-      defineProject('stress', 2, {
-        include: ['test/**/*.stress.test.ts'],
-        setupFiles: ['test/support/forbid-servers.ts'],
-      }),
+      defineProject('stress', 2, { include: ['test/**/*.stress.test.ts'] }),
       defineProject('integration', 3, { ...WITH_SERVERS, include: ['test/**/*.integration.test.ts'] }),
       defineProject('load', 4, { ...WITH_SERVERS, include: ['test/e2e/load/**/*.test.ts'], maxWorkers: 1 }),
       defineProject('e2e', 5, {

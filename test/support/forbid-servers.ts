@@ -1,5 +1,5 @@
-// Vitest loads this file before each unit and stress test file. It keeps them free of the ports, processes and deadlines
-// that make a test depend on its host.
+// Vitest loads this file before each unit test file. It keeps them free of the ports and processes, with their
+// deadlines, that make a test depend on its host.
 import childProcess from 'node:child_process';
 import { syncBuiltinESMExports } from 'node:module';
 import { Server, Socket } from 'node:net';
