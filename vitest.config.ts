@@ -49,6 +49,8 @@ export default defineConfig({
     maxWorkers: '100%',
     env: {
       PATH: [join(import.meta.dirname, '.programs/bin'), process.env.PATH].join(delimiter),
+      // oclif would look up the shell, which fails for a user id that is not in the user database, as in a container.
+      SHELL: process.env.SHELL ?? '/bin/sh',
       // Some screens and lines show local times.
       TZ: 'UTC',
       // With this variable, each Node process parses all root certificates at startup, which takes 0.2 s of CPU time.
