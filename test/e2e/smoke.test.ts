@@ -16,7 +16,11 @@ it("the README's first commands work on a real cluster", async () => {
     expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
     return stdout;
   };
-  const countVoters = async () => (await cluster.leader()).members.filter(({ part }) => part === 'voter').length;
+  const countVoters = async () => {
+    using client = await cluster.connect();
+    const { members } = await client.status((await client.leader()).url);
+    return members.filter(({ part }) => part === 'voter').length;
+  };
 
   await run('raft cluster up -n 5 --detach', '--base-port', '0');
   await run("raft command 'put color blue'", ...NO_DEADLINE);
