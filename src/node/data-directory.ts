@@ -40,6 +40,8 @@ export interface DataDirectoryOptions {
   readonly blankDirectory: 'initialize' | 'refuse';
   /** The store releases this lock when it closes. Not needed if the directory is only being initialized. */
   readonly lock?: HeldLock | undefined;
+  /** Whether the caller fills the new directory with the data of an earlier cluster. */
+  readonly isRestored?: boolean;
   /** Set only for a joining node: fetches the id of the cluster to join. Called only if there is no `node.json`. */
   readonly findCluster?: (() => Promise<string>) | undefined;
 }
@@ -66,7 +68,7 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
   members: readonly PeerAddress[] | undefined,
 ): Promise<OpenedStore> {
-  const { disk, directory, id, name, blankDirectory, lock } = options;
+  const { disk, directory, id, name, blankDirectory, isRestored, lock } = options;
   // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
   const isNew = (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
@@ -79,7 +81,7 @@ export async function openDataDirectory(
   const { identity, ...opened } = await openStorage(disk, {
     directory,
     // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
-    identity: { id, name, incarnation: randomUUID(), isJoining, clusterId, peers },
+    identity: { id, name, incarnation: randomUUID(), isJoining, isRestored, clusterId, peers },
     blankDirectory,
     lock,
   });

@@ -119,7 +119,7 @@ export interface PeerMemory {
 }
 
 /** A node's storage, ready for use. */
-export interface OpenedStore {
+export interface OpenedStore extends Pick<Hello, 'bootstrapLevel'> {
   readonly store: LogStore;
   readonly recovered: RecoveredState;
   readonly self: LocalIdentity;
@@ -157,6 +157,11 @@ export interface Hello extends LocalIdentity {
   readonly machine: string | null;
   /** The names of the commands that the sender supports, if it runs a defined machine. */
   readonly commands?: readonly string[] | undefined;
+  /**
+   * The `levelMax` of the release that created this data directory for a bootstrap. Undefined if the node joined, was
+   * restored, or began with 0.3.0 or older.
+   */
+  readonly bootstrapLevel?: number | undefined;
   /** How many times the node has started with this data directory. */
   readonly startCount: number;
   /** A random id of this process start. It distinguishes two processes that run on copies of the same data. */
@@ -242,6 +247,7 @@ export interface NetworkNode {
   readonly name: string;
   /** The highest feature level that this version supports. */
   readonly levelMax: number;
+  readonly bootstrapLevel?: Hello['bootstrapLevel'];
   readonly commands?: Hello['commands'];
   /** Returns the cluster's feature level. A node that does not support that level cannot take part. */
   level(): number;

@@ -274,6 +274,7 @@ export class Server implements RaftService {
       self,
       name: this.#options.name,
       levelMax,
+      bootstrapLevel: openedStore.bootstrapLevel,
       commands: machine.commandSet?.names,
       level: () => this.#runningServer?.clusterLevel.current ?? snapshot?.info.level ?? 0,
       memory: peerMemory,

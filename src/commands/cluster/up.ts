@@ -33,10 +33,9 @@ import { clearLinkFaults } from '../../operate/local/link-faults.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../operate/local/prepare.ts';
-import { computeStartTimeoutMs, type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { hasExitedAfterRemoval } from '../../operate/local/stop-record.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -110,7 +109,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         : await loadSnapshotArgument(flags.restore, flags, this.note).catch(askForMachineIfNeeded);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
-    const { cluster: preparedCluster, isCreated } = await prepareCluster({
+    const preparedCluster = await prepareCluster({
       ...layoutFlags,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine,
@@ -129,18 +128,12 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(preparedCluster);
     await clearLinkFaults(cluster);
-    // Existing or restored data keeps its feature level: an older release may need to read it after a rollback.
-    const shouldRaiseLevel = isCreated && snapshot === undefined;
-    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised', shouldRaiseLevel);
+    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised');
     if (!flags.detach) await this.#superviseNodes(cluster, children);
   }
 
   /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
-  async #startNodes(
-    cluster: Cluster,
-    launchMode: LaunchMode,
-    shouldRaiseLevel: boolean,
-  ): Promise<readonly LaunchedNode[]> {
+  async #startNodes(cluster: Cluster, launchMode: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
@@ -157,7 +150,6 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
           this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n')),
       });
       await markEstablished(cluster);
-      if (shouldRaiseLevel) await this.#raiseLevel(cluster, ready.leader);
       await this.#printReady(cluster, ready, launchMode);
       // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
       if (launchMode === 'detached') this.#stopController.signal.throwIfAborted();
@@ -168,24 +160,6 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       await markEstablished(cluster);
       if (this.#stopController.signal.aborted) this.exit(exitCode);
       throw error;
-    }
-  }
-
-  /**
-   * Raises the feature level if the first leader has not. That leader may have been replaced too early, and later ones
-   * cannot tell a new cluster from an upgraded one. A failure is only reported, because the cluster can still serve.
-   */
-  async #raiseLevel(cluster: Cluster, { level, levelMax }: NodeStatus): Promise<void> {
-    if (level === levelMax) return;
-    const { signal } = this.#stopController;
-    const { createLightClient } = await import('../../client/http-client.ts');
-    using client = createLightClient(toTargetCluster(cluster));
-    try {
-      await client.finishUpgrade({ signal, timeoutMs: computeStartTimeoutMs(cluster) });
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof RaftError)) throw error;
-      this.note(`Could not enable all features. ${error.message}\nTo try again: raft upgrade finish`);
     }
   }
 

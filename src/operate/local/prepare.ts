@@ -23,24 +23,15 @@ export interface ClusterUpOptions {
   readonly mustBeNew?: boolean;
 }
 
-export interface PreparedCluster {
-  readonly cluster: Cluster;
-  /** Whether the cluster has just been created. If so, its IDs are new, and no earlier release can have run it. */
-  readonly isCreated: boolean;
-}
-
 export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as const;
 
 /**
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
  * `configuration` if the directory contains unrelated files or a cluster that contradicts the flags.
  */
-export async function prepareCluster(
-  options: ClusterUpOptions,
-  processLookup?: ProcessLookup,
-): Promise<PreparedCluster> {
+export async function prepareCluster(options: ClusterUpOptions, processLookup?: ProcessLookup): Promise<Cluster> {
   const existing = await readCluster(options.dir);
-  if (existing === undefined) return { cluster: await createNewCluster(options), isCreated: true };
+  if (existing === undefined) return await createNewCluster(options);
   if (options.mustBeNew === true)
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
@@ -48,7 +39,7 @@ export async function prepareCluster(
   assertFlagsMatchCluster(existing, options);
   await assertNoNodeRunning(existing, options, processLookup);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
-  return { cluster: existing, isCreated: false };
+  return existing;
 }
 
 /** Saves the election timeout that each node gets at its next start. Does nothing without a timeout. */

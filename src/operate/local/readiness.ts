@@ -51,7 +51,7 @@ export function computeLeaderWaitMs({ electionTimeoutMs = 0 }: Cluster): number 
   return Math.max(CLIENT_TIMEOUT_MS, FAILOVER_ELECTION_TIMEOUTS * electionTimeoutMs);
 }
 
-export function computeStartTimeoutMs({ electionTimeoutMs = 0 }: Cluster): number {
+function computeStartTimeoutMs({ electionTimeoutMs = 0 }: Cluster): number {
   return Math.max(START_TIMEOUT_MS_MIN, START_ELECTION_TIMEOUTS * electionTimeoutMs);
 }
 
@@ -65,6 +65,7 @@ export async function waitForLeader(
   { signal, onWait, onFailure }: LeaderWaitOptions,
 ): Promise<ReadyCluster> {
   const failuresMax = children.every(({ node }) => node.established) ? Math.floor((children.length - 1) / 2) : 0;
+  const isNew = children.every(({ node }) => !node.established);
   const noteWait = throttleNotes(onWait);
   let statuses: readonly ChildStatus[] = [];
   const timeoutMs = computeStartTimeoutMs(cluster);
@@ -79,7 +80,8 @@ export async function waitForLeader(
     // A node that does not follow yet may just be slow, unless it has a certificate error.
     const isWorthWaitingFor = ({ certificateError }: ChildStatus) =>
       certificateError === undefined && performance.now() < minorityDeadlineMs;
-    const isAcceptable = agreement !== undefined && agreement.notFollowing.length <= failuresMax;
+    const lacksFeatures = isNew && agreement?.leader.level !== agreement?.leader.levelMax;
+    const isAcceptable = agreement !== undefined && agreement.notFollowing.length <= failuresMax && !lacksFeatures;
     if (isAcceptable && !agreement.notFollowing.some(isWorthWaitingFor)) return agreement;
     noteWait(`Waiting for ${describeWait(statuses)}.`);
     return undefined;
@@ -107,6 +109,7 @@ function describeWait(statuses: readonly ChildStatus[]): string {
   const starting = statuses.filter(({ status }) => status === undefined);
   if (starting.length > 0) return `${formatNames(starting)} to start`;
   const agreement = findLeaderAgreement(statuses);
+  if (agreement?.notFollowing.length === 0) return 'the leader to enable all features';
   if (agreement !== undefined) return `${formatNames(agreement.notFollowing)} to follow the leader`;
   return `the nodes to elect a leader (term ${Math.max(...statuses.map(({ status }) => status?.term ?? 0))})`;
 }

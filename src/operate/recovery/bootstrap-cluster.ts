@@ -27,7 +27,7 @@ export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterI
   const disk = await openDataDisk(targetDir);
   const directoryOptions = { disk, directory: targetDir, id, name, clusterId, blankDirectory: 'initialize' } as const;
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
-  const { store, snapshots, self } = await openDataDirectory(directoryOptions, peers);
+  const { store, snapshots, self } = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);
   try {
     const newTerm = term(Number(survivor.lastTerm) + 1);
     await store.persist({

@@ -34,7 +34,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
       suggestions: [`ls ${quoteShellArg(directory)}`, 'Choose a new directory.'],
     });
   const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
-  const opened = await openDataDirectory(directoryOptions, members);
+  const opened = await openDataDirectory({ ...directoryOptions, isRestored: true }, members);
   // The incarnation, which identifies a member's data directory, is not known yet.
   const voters = members.map((member) => ({ id: member.id, url: member.url ?? null, incarnation: null }));
   const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters }) };

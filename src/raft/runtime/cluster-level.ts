@@ -3,10 +3,10 @@
 
 import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
-import { type CoreState, hasCommittedInOwnTerm } from '../core/state.ts';
+import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { listAllMembers } from '../model/configuration.ts';
+import { getQuorumSize, listAllMembers } from '../model/configuration.ts';
 import { encodePayload, type WritablePayload } from '../model/entry.ts';
 import { deriveTimeouts } from '../model/timing.ts';
 import type { Clock, Hello } from '../ports.ts';
@@ -26,7 +26,7 @@ const HELLO_TIMEOUT_MS = 3_000;
 /** A leader whose term starts at this log index is the first leader of its cluster. */
 const FIRST_TERM_START_INDEX = 1;
 
-export interface ClusterLevelDeps {
+export interface ClusterLevelDeps extends Pick<Hello, 'bootstrapLevel'> {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
   readonly pending: Pick<PendingRequests, 'trackCommand'>;
@@ -40,7 +40,7 @@ export interface ClusterLevelDeps {
 }
 
 /** A member's highest supported level, commands and display name, and when it last reported them. */
-interface PeerVersion {
+interface PeerVersion extends Pick<Hello, 'bootstrapLevel'> {
   readonly levelMax: number;
   readonly commands: readonly string[] | undefined;
   readonly name: string | undefined;
@@ -84,8 +84,8 @@ export class ClusterLevel {
   }
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
-  onHello({ id, levelMax = 0, name, commands }: Hello): void {
-    this.#peerVersions.set(id, { levelMax, name, commands, lastHelloAtMs: this.#deps.clock.nowMs() });
+  onHello({ id, levelMax = 0, bootstrapLevel, name, commands }: Hello): void {
+    this.#peerVersions.set(id, { levelMax, bootstrapLevel, name, commands, lastHelloAtMs: this.#deps.clock.nowMs() });
     if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
     void this.raiseIfNewCluster();
     this.enableCommands();
@@ -143,22 +143,33 @@ export class ClusterLevel {
     return { level: this.current, isRaised: true };
   }
 
-  /** On a new cluster's first leader, raises the feature level once all members are running. */
+  /** On a new cluster's leader, raises the feature level once all members are running. */
   async raiseIfNewCluster(): Promise<void> {
-    const { core } = this.#deps;
+    const { core, applier } = this.#deps;
     const level = this.#levelMax;
-    const isNewCluster = core.termStartIndex === FIRST_TERM_START_INDEX && !this.#hasSeenOlderVersion;
-    const isReady = core.role === 'leader' && hasCommittedInOwnTerm(core) && isConfigurationCommitted(core);
-    if (
-      !isNewCluster ||
-      !isReady ||
-      this.#isRaising ||
-      this.current >= level ||
-      this.#findUpgradeBlocker(level) !== undefined
-    )
+    // Until a new leader has applied the entries of earlier terms, it does not know the level.
+    const knowsLevel = core.role === 'leader' && applier.lastApplied >= core.termStartIndex;
+    const isReady = knowsLevel && isConfigurationCommitted(core) && !this.#isRaising;
+    if (!isReady || this.current >= level || !this.#isNewCluster() || this.#findUpgradeBlocker(level) !== undefined)
       return;
     // A timer calls this method again if the proposal fails.
     await this.#raise(this.#backgroundLimits).catch(() => {});
+  }
+
+  /**
+   * Whether the cluster was bootstrapped at this release's level. Its first leader knows that. A later one needs the
+   * word of all remaining initial voters, who must be a majority: a single directory also looks new if it was wiped,
+   * or if its node was first started long after the others.
+   */
+  #isNewCluster(): boolean {
+    const { core } = this.#deps;
+    if (this.#hasSeenOlderVersion) return false;
+    if (core.termStartIndex === FIRST_TERM_START_INDEX) return true;
+    const { voters } = core.configuration;
+    const levels = voters
+      .filter(({ incarnation }) => incarnation === null)
+      .map(({ id }) => (id === core.options.id ? this.#deps : this.#peerVersions.get(id))?.bootstrapLevel);
+    return levels.length >= getQuorumSize(voters.length) && levels.every((level) => level === this.#levelMax);
   }
 
   /**

@@ -77,7 +77,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   constructor(deps: RunningServerDeps) {
     const { options, machine, recorder, core, storage, connection, stateHashes, requestStop: onFailure } = deps;
     const { clock, logger } = options;
-    const { store, snapshots, self, peerMemory, recovered } = storage;
+    const { store, snapshots, self, peerMemory, recovered, bootstrapLevel } = storage;
     const { clusterId } = self;
     const startPosition = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder }, this);
@@ -85,7 +85,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const pending = new PendingRequests(clock, recorder, () => getLeaderHint(core));
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
-    const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });
+    const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, bootstrapLevel, readIndex });
     recorder.recordInitialConfiguration(core.configuration);
     this.core = core;
     this.clusterLevel = clusterLevel;
@@ -292,6 +292,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.watches.wake();
     this.machineService.progressed();
     this.#snapshotter.takeIfDue();
+    if (this.#applier.lastApplied === this.core.termStartIndex) void this.clusterLevel.raiseIfNewCluster();
   }
 
   onSnapshotRestored(bytes: number): void {

@@ -1,5 +1,6 @@
 // Reads and creates `node.json`, which records the node and cluster that a data directory belongs to.
 
+import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -12,8 +13,9 @@ import {
 } from '../../logfmt/identity.ts';
 import { decodeHardState, encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import { compareNodeIds, INDEX_ZERO, type NodeId, TERM_ZERO } from '../model/brands.ts';
+import { LEVEL_MAX } from '../model/level.ts';
 import type { Disk } from './disk.ts';
-import { LOG_DIRECTORY, NODE_FILE, parseSegmentName, STATE_FILE } from './layout.ts';
+import { BOOTSTRAP_LEVEL_FILE, LOG_DIRECTORY, NODE_FILE, parseSegmentName, STATE_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
 /** The identity that the caller expects. Omitted fields are taken from the data directory. */
@@ -26,6 +28,8 @@ interface ExpectedIdentity {
   readonly peers?: readonly IdentityPeer[] | undefined;
   /** Whether the node joins an existing cluster, and so initializes an empty directory without members. */
   readonly isJoining?: boolean;
+  /** Whether an empty directory is about to be filled with the data of an earlier cluster. */
+  readonly isRestored?: boolean | undefined;
   /** A random id for the data directory. Used only to initialize an empty directory. */
   readonly incarnation: string;
 }
@@ -43,6 +47,8 @@ export interface DirectoryOptions {
   readonly identity: ExpectedIdentity;
   /** Use `refuse` for a known member: if its directory is empty, it has lost its data and could vote twice. */
   readonly blankDirectory: 'initialize' | 'refuse';
+  /** The highest feature level (version of the rules for applying entries) to support. Default: `LEVEL_MAX`. */
+  readonly levelMax?: number;
 }
 
 /**
@@ -91,8 +97,16 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
   };
   await disk.mkdir(LOG_DIRECTORY);
   await replaceFile(disk, STATE_FILE, encodeHardState(INITIAL_STATE));
+  if (peers.length > 0 && expected.isRestored !== true)
+    await replaceFile(disk, BOOTSTRAP_LEVEL_FILE, encodeUtf8(`${options.levelMax ?? LEVEL_MAX}\n`));
   await replaceFile(disk, NODE_FILE, encodeIdentity(identity));
   return identity;
+}
+
+/** Reads `Hello.bootstrapLevel`. An unreadable file counts as none, which at worst leaves an upgrade to be finished. */
+export async function readBootstrapLevel(disk: Disk): Promise<number | undefined> {
+  const bytes = await readSmallFile(disk, BOOTSTRAP_LEVEL_FILE, SMALL_BODY_BYTES_MAX).catch(() => undefined);
+  return (bytes && Number(decodeUtf8(bytes))) || undefined;
 }
 
 /**

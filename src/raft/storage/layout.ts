@@ -13,6 +13,8 @@ export const COMMIT_FILE = 'commit';
 export const PEERS_FILE = 'peers';
 /** Records that this node was found running on an older copy of its data. */
 export const OUTDATED_FILE = 'outdated';
+/** The highest feature level of the release that created the directory as that of a new cluster's initial member. */
+export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';

@@ -8,7 +8,7 @@ import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
-import { type DirectoryOptions, finishFormatConversion, loadOrCreateIdentity } from './identity.ts';
+import { type DirectoryOptions, finishFormatConversion, loadOrCreateIdentity, readBootstrapLevel } from './identity.ts';
 import { resumeSnapshotInstall } from './install-snapshot.ts';
 import type { HeldLock } from './lock.ts';
 import { OutdatedMark } from './outdated-mark.ts';
@@ -20,8 +20,6 @@ import { SnapshotFiles } from './snapshots.ts';
 export interface StorageOptions extends DirectoryOptions {
   /** Overrides the limits of `lib/limits.ts` in tests and simulations. */
   readonly limits?: Partial<LogLimits>;
-  /** The highest feature level (version of the rules for applying entries) to support. Default: `LEVEL_MAX`. */
-  readonly levelMax?: number;
   /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
 }
@@ -88,7 +86,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   };
   const store = new DurableStore({ disk, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);
   const freeBytes = () => disk.freeBytes();
-  return { store, recovered, identity, peerMemory, snapshots, freeBytes, lost: lock?.lost };
+  const bootstrapLevel = await readBootstrapLevel(disk);
+  return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, freeBytes, lost: lock?.lost };
 }
 
 function computeDefaultLimits(freeBytes: number): LogLimits {

@@ -9,7 +9,7 @@ import type { Greet } from './member-addresses.ts';
 const HELLO_REUSE_MS = 1_000;
 
 interface SelfHelloOptions
-  extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'commands' | 'startCount' | 'progress'>,
+  extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'bootstrapLevel' | 'commands' | 'startCount' | 'progress'>,
     Pick<Hello, 'format' | 'machine' | 'run'> {
   readonly clock: Clock;
 }
@@ -24,10 +24,10 @@ export class SelfHelloCache {
   #builtAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SelfHelloOptions) {
-    const { self, startCount, format, machine, run, levelMax, commands } = options;
+    const { self, startCount, format, machine, run, levelMax, bootstrapLevel, commands } = options;
     const { id, clusterId, incarnation } = self;
     const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
-    const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax };
+    const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax, bootstrapLevel };
     const progress = options.progress();
     const atStart = { term: progress.term, lastIndex: progress.lastIndex };
     this.#options = options;

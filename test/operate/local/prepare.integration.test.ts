@@ -27,9 +27,8 @@ describe('preparing a cluster', () => {
     const made = await prepareCluster(request, NOBODY);
     const found = await prepareCluster({ ...request, count: undefined, basePort: undefined }, NOBODY);
 
-    expect(made.isCreated).toBe(true);
-    expect(found).toEqual({ cluster: made.cluster, isCreated: false });
-    expect(new Set(made.cluster.nodes.map((node) => node.url)).size).toBe(3);
+    expect(found).toEqual(made);
+    expect(new Set(made.nodes.map((node) => node.url)).size).toBe(3);
   });
 
   it('creates nothing if a port is in use, and names the port', async () => {
@@ -57,7 +56,7 @@ describe('preparing a cluster', () => {
   });
 
   it('refuses a cluster that is running', async () => {
-    const { nodes } = (await prepareCluster(request, NOBODY)).cluster;
+    const { nodes } = await prepareCluster(request, NOBODY);
     const self = { pid: process.pid, startTime: '1', bootId: 'boot', token: 'token' };
     const running: ProcessLookup = {
       readLock: async (dataDir) => {

@@ -147,21 +147,48 @@ describe('a cluster that is upgraded node by node', () => {
   });
 });
 
-it('a new cluster has everything as soon as its nodes run', async () => {
-  const cluster = new SimCluster({
-    seed: 1,
-    size: 3,
-    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
-    diskMsMax: 1,
-    limits: {},
-    createMachine: (program) => createReleaseMachine(program),
-  });
-  for (const node of cluster.nodes) {
-    node.release = NEXT_RELEASE;
-    cluster.start(node);
+describe('a new cluster', () => {
+  function createCluster(): SimCluster {
+    const network = { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 };
+    const createMachine = (release: number) => createReleaseMachine(release);
+    return new SimCluster({ seed: 1, size: 3, network, diskMsMax: 1, limits: {}, createMachine });
   }
-  const leader = await nextLeader(cluster);
-  expect(await outcomeOf(cluster, serverOf(leader).command(SET))).toMatchObject({ term: 1 });
+
+  function start(cluster: SimCluster, nodes: readonly SimNode[], release: SimNode['release']): void {
+    for (const node of nodes) {
+      node.release = release;
+      cluster.start(node);
+    }
+  }
+
+  it('has everything as soon as its nodes run', async () => {
+    const cluster = createCluster();
+    start(cluster, cluster.nodes, NEXT_RELEASE);
+    const leader = await nextLeader(cluster);
+    expect(await outcomeOf(cluster, serverOf(leader).command(SET))).toMatchObject({ term: 1 });
+  });
+
+  it.each([
+    ['has everything if the others began with the same release', NEXT_RELEASE],
+    ['can go back if the others began with an older release', OLD_RELEASE],
+  ] as const)('whose last node starts after a restart of the others, and then leads, %s', async (_, firstRelease) => {
+    const cluster = createCluster();
+    const early = cluster.nodes.slice(0, 2);
+    const write = async (command: Uint8Array) =>
+      await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(command));
+    start(cluster, early, firstRelease);
+    await write(encodeUtf8('put color red'));
+    for (const node of early) cluster.kill(node);
+    start(cluster, early, NEXT_RELEASE);
+    expect(await write(SET)).toBe('unsupported');
+
+    start(cluster, cluster.nodes.slice(2), NEXT_RELEASE);
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every((node) => getNodeStatus(node)?.lastApplied));
+    await outcomeOf(cluster, serverOf(await nextLeader(cluster)).transferLeadership(nodeId('3')));
+
+    expect((await nextLeader(cluster)).id).toBe('3');
+    expect((await write(SET)) === 'unsupported').toBe(firstRelease === OLD_RELEASE);
+  });
 });
 
 describe('the check of what nodes apply', () => {
