@@ -88,7 +88,7 @@ export interface RaftService {
   snapshot(options?: RequestOptions): Promise<StateSnapshot>;
   /**
    * Resolves when this node can serve linearizable reads: a leader is known, and all committed entries are applied
-   * here. Errors: `no-leader`, `unreachable`.
+   * here. It must also be a member that has lost no data. Errors: `no-leader`, `unreachable`.
    */
   ready(options?: RequestOptions): Promise<void>;
   /**
@@ -260,6 +260,8 @@ export interface ServiceStatus {
   readonly lastApplied: LogIndex;
   /** Equal to `lastApplied`; not a time. Clients of the first release pass it back to open a session. */
   readonly logTimeMs?: LogIndex;
+  /** Whether `members` lists this data directory, and not an earlier one with the same id. Missing before 0.4.0. */
+  readonly isMember?: boolean;
   /**
    * Whether this node has lost data: other nodes have seen votes or entries that it no longer has. An outdated node
    * does not vote, and must rejoin.
@@ -312,6 +314,11 @@ export interface ServiceMember {
   readonly matchIndex: LogIndex | null;
   /** The random id of the member's data directory; null if unknown. */
   readonly incarnation: string | null;
+  /**
+   * For a learner: whether it was `demoted` from a voter, or `added` and has not voted since. Missing if the entries
+   * that this node has applied do not show it.
+   */
+  readonly origin?: 'added' | 'demoted' | undefined;
   /** Unused constants, sent only because clients of the first release read them. */
   readonly dialect?: 'extended';
   readonly mayBeOriginal?: false;

@@ -9,6 +9,7 @@ import type { Configuration } from '../model/configuration.ts';
 import { decodePayload, type Entry, getEntryFeatureLevel, getPayloadTime } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
+import { LearnerOrigins } from './learner-origins.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
@@ -63,6 +64,7 @@ export class Applier {
   /** For each waiting read, by its id: the log index that must be applied before it can proceed. */
   readonly #awaitedIndexes = new Map<number, LogIndex>();
   #position: AppliedPosition;
+  #learnerOrigins: LearnerOrigins;
   #appliedBytes = 0;
   #commitIndex: LogIndex;
   #isApplying = false;
@@ -75,6 +77,7 @@ export class Applier {
     handlers: ApplierHandlers,
   ) {
     this.#position = startPosition;
+    this.#learnerOrigins = new LearnerOrigins(startPosition.configuration.configuration);
     this.#commitIndex = startPosition.index;
     this.#store = store;
     this.#snapshots = snapshots;
@@ -91,6 +94,10 @@ export class Applier {
 
   get position(): AppliedPosition {
     return this.#position;
+  }
+
+  get learnerOrigins(): Pick<LearnerOrigins, 'find'> {
+    return this.#learnerOrigins;
   }
 
   /** The cluster feature level that applies to the next entry. */
@@ -185,6 +192,7 @@ export class Applier {
       throw new RaftError('damaged', `Neither the log nor a snapshot has entry ${this.lastApplied + 1}.`);
     this.#machine.restore(snapshot.state, snapshot.info.index);
     this.#position = snapshot.info;
+    this.#learnerOrigins = new LearnerOrigins(snapshot.info.configuration.configuration);
     this.#handlers.onSnapshotRestored(snapshot.bytes);
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, this.lastApplied));
   }
@@ -225,6 +233,7 @@ export class Applier {
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };
+        this.#learnerOrigins.apply(payload.configuration);
         break;
       case 'noop':
         // A new leader may use another data format than the previous one, and thus other rules for client sessions.

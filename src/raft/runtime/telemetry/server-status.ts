@@ -7,7 +7,7 @@ import type { CoreEvent } from '../../core/effects.ts';
 import { listBlockingVoters } from '../../core/membership-change.ts';
 import { hasRecentContact } from '../../core/peers.ts';
 import { containsId } from '../../core/quorum.ts';
-import { type CoreState, getApplicableIndex } from '../../core/state.ts';
+import { type CoreState, getApplicableIndex, isSelfMember } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../model/configuration.ts';
 import type { KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
@@ -27,7 +27,7 @@ export function buildServerStatus(server: {
   readonly core: CoreState;
   readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
-  readonly applier: Pick<Applier, 'lastApplied' | 'level'>;
+  readonly applier: Pick<Applier, 'lastApplied' | 'level' | 'learnerOrigins'>;
 }): ServiceStatus {
   const { name, core, applier } = server;
   const { outdatedBy, abstainThrough } = core;
@@ -44,6 +44,7 @@ export function buildServerStatus(server: {
     lastApplied: applier.lastApplied,
     // A log index, not a time. Clients of the first release never interpret it: they send it back to open a session.
     logTimeMs: applier.lastApplied,
+    isMember: isSelfMember(core, core.configuration),
     isOutdated: outdatedBy !== undefined,
     // `outdatedBy` is the peer that detected this node's data loss. The node's own id stands for an unknown peer.
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
@@ -51,13 +52,18 @@ export function buildServerStatus(server: {
     level: applier.level,
     levelMax: core.options.levelMax,
     members: listAllMembers(core.configuration).map((member) =>
-      buildMemberStatus(core, member, findKnownIncarnation(member, server)),
+      buildMemberStatus(core, member, findKnownIncarnation(member, server), applier.learnerOrigins.find(member.id)),
     ),
     configuration: buildConfigurationStatus(core),
   };
 }
 
-function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: string | null): ServiceMember {
+function buildMemberStatus(
+  core: CoreState,
+  { id, url }: Member,
+  incarnation: string | null,
+  origin: ServiceMember['origin'],
+): ServiceMember {
   return {
     id,
     url,
@@ -65,6 +71,7 @@ function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: st
     isHeard: core.role === 'leader' ? hasRecentContact(core, id) : null,
     matchIndex: getMatchIndex(core, id),
     incarnation,
+    ...(origin && { origin }),
     // Two constants that exist only because clients of the first release read them.
     dialect: 'extended',
     mayBeOriginal: false,
