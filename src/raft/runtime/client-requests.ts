@@ -2,11 +2,12 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
+import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
 import { previewMembershipChange } from '../core/membership-change.ts';
 import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
 import { getVoterIds } from '../core/quorum.ts';
-import type { CoreState } from '../core/state.ts';
+import { type CoreState, isSelfCurrentVoter, isSelfMember } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
@@ -30,8 +31,13 @@ import { identifyMembers, validateMembershipRequest } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
-import { createNoKnownLeaderError, createStateFullError, validateClientCommand } from './validation.ts';
-import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
+import {
+  createNoKnownLeaderError,
+  createNotReadyError,
+  createStateFullError,
+  validateClientCommand,
+} from './validation.ts';
+import { pollUntil, toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientRequestsDeps {
   readonly core: CoreState;
@@ -182,14 +188,22 @@ export class ClientRequests {
 
   /** Implements `RaftService.ready`. A follower also waits to apply its backlog: it may become the leader any time. */
   async waitUntilReady(options: RequestOptions): Promise<void> {
-    const { core, applier } = this.#deps;
+    const { core, applier, clock } = this.#deps;
     const limits = this.#toWaitLimits(options);
+    if (core.outdatedBy !== undefined) throw createNotReadyError('it has lost data, and must rejoin');
     if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =
       core.role === 'leader'
         ? await this.#confirmReadIndex(limits)
         : logIndex(Math.max(core.commitIndex, core.leaderCommit));
-    await applier.waitUntilApplied(index, limits);
+    const isAbstaining = () => isSelfCurrentVoter(core) && !hasCompleteData(core);
+    await Promise.all([
+      applier.waitUntilApplied(index, limits),
+      pollUntil(clock, () => !isAbstaining(), limits.timeoutMs),
+    ]);
+    if (!isSelfMember(core, core.configuration)) throw createNotReadyError('it is not a member');
+    if (isAbstaining())
+      throw createNotReadyError('it cannot vote until the other nodes confirm that its data is complete');
   }
 
   /** Implements `RaftService.readIndex`. */
@@ -319,6 +333,9 @@ export class ClientRequests {
   async #proposeMembershipChange(request: MembershipRequest, limits: WaitLimits): Promise<MembershipResult> {
     const { core, pending, driver, machineService } = this.#deps;
     const { expectIndex, isForced } = request;
+    // An outdated request may list a node that has left since. Asking that node would fail for a misleading reason.
+    const { index } = getLatestConfiguration(core);
+    if ((expectIndex ?? index) !== index) throw createChangeRejectionError({ reason: 'expectation-failed', index });
     const members = await identifyMembers(request, this.#deps);
     // `reserved` lists the nodes that have permission to stop.
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };

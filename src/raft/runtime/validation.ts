@@ -54,3 +54,10 @@ export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined
     ...(lastKnownLeader === undefined ? {} : { leader: lastKnownLeader }),
   });
 }
+
+/** `reason` is a clause about the node. */
+export function createNotReadyError(reason: string): RaftError {
+  return new RaftError('unreachable', `This node is not ready: ${reason}.`, {
+    suggestions: ['raft status   # shows what to do'],
+  });
+}
