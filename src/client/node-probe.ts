@@ -95,7 +95,14 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const certificate = parseCertificateValidity(getField(json, 'certificate'));
   const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
   const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
-  return { status, stats, ...(certificate && { certificate }), ...(healed && { healed }) };
+  const waits = getField(json, 'waits');
+  return {
+    status,
+    stats,
+    ...(certificate && { certificate }),
+    ...(healed && { healed }),
+    ...(typeof waits === 'string' && { waits }),
+  };
 }
 
 function parseCertificateValidity(value: unknown): Validity | undefined {

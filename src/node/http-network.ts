@@ -3,7 +3,6 @@ import { HttpForwarder } from '../client/forward.ts';
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
-import type { NodeReport } from '../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
@@ -34,7 +33,7 @@ import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import type { WireMessageHandler } from '../raft/transport/wire.ts';
 import { addOpenApiRoute } from './routes/openapi/document.ts';
-import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
+import { type ClientRoutesOptions, createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 
 /** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
@@ -44,7 +43,7 @@ const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions
   extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'>,
-    Pick<NodeReport, 'healed'> {
+    Pick<ClientRoutesOptions, 'healed' | 'getWaitReason'> {
   /** The address to listen on. Default: 127.0.0.1, so that a node is exposed to other hosts only on request. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
@@ -187,7 +186,7 @@ export class HttpNetwork implements Network {
   }
 
   #buildClientRoutes({ self, commands, timeouts }: NetworkNode) {
-    const { machine, version, tls, healed } = this.#options;
+    const { machine, version, tls, healed, getWaitReason } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
       service: this.#raftServer,
@@ -195,6 +194,7 @@ export class HttpNetwork implements Network {
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
       healed,
+      getWaitReason,
       readyTimeoutMs: timeouts.readyMs,
       node: {
         clusterId,

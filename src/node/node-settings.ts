@@ -102,7 +102,7 @@ export function resolveAutoJoinSettings(
   // Resolve as for a joining node, which never defaults to a cluster of its own.
   const servers = [...peers.flatMap(({ url }) => url ?? []), ...(flags.join?.servers ?? [])];
   const joinFlags = { ...flags, advertise, peers: undefined, join: { servers, part: 'voter' } } as const;
-  return { ...resolveNodeSettings(joinFlags, savedSettings, dataDir), join: savedSettings?.join };
+  return resolveNodeSettings(joinFlags, savedSettings, dataDir);
 }
 
 /** Reuses the saved machine only if it is built in: a data directory must never decide which code is loaded. */

@@ -7,6 +7,7 @@ import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
+import { formatTlsFlag } from '../lib/text/quote.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createBuiltInMachine, type MachineType } from '../raft/create-machine.ts';
@@ -23,13 +24,14 @@ import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
-import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
+import { fetchClusterStatus } from './join/cluster-status.ts';
+import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
+import { ClusterJoin, type JoinContext } from './join/join-cluster.ts';
+import { readAddedAt, removeJoinMark, saveJoinMark } from './join/join-mark.ts';
 import { loadNodeTls } from './node-tls.ts';
 import { upgradeScheme } from './own-address.ts';
-import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
+import { readStartupSettings, STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
-
-const MEMBERSHIP_POLL_MS = 100;
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'>, Pick<NodeReport, 'healed'> {
   /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
@@ -39,6 +41,7 @@ export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRol
   readonly dataDir: string;
   /** The initial configuration, including this node; undefined to read it from the data directory. */
   readonly peers: readonly PeerAddress[] | undefined;
+  readonly autoJoin?: JoinContext['autoJoin'];
   /** New addresses of members that moved while the whole cluster was down. */
   readonly moved?: readonly PeerAddress[] | undefined;
   /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
@@ -57,8 +60,10 @@ export interface RunningNode {
   readonly url: string;
   /** Resolves when the node has stopped: with the error if it stopped by itself, or with null after `stop`. */
   readonly stopped: Promise<RaftError | null>;
-  /** Resolves once the node is a member. Rejects like `RaftService.changeConfiguration` if it is not admitted. */
-  readonly joined: Promise<void>;
+  /** Undefined if the node has no need to ask the leader about its membership. */
+  readonly join: ClusterJoin | undefined;
+  /** The result of `ClusterJoin.run`. */
+  readonly joined: Promise<Obstacle | undefined>;
   stop(): Promise<void>;
 }
 
@@ -92,22 +97,24 @@ export async function openNode(options: NodeOptions): Promise<RunningNode> {
 
 async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
   const tls = loadNodeTls(options.tls, options);
-  let hadEntriesAtStartup = false;
+  let hadEntries = false;
   const server = createNodeServer(options, disk, lock, {
     credentials: tls?.credentials,
     onStoreOpened: ({ recovered }) => {
-      hadEntriesAtStartup = recovered.lastIndex > 0;
+      hadEntries = recovered.lastIndex > 0;
     },
   });
   const { machine, logger, networkFile } = options;
   const movedUrls = toMovedUrlMap(options);
   const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
+  let join: Pick<ClusterJoin, 'waitReason'> | undefined = options.join && { waitReason: 'it is starting' };
   const network = new HttpNetwork(server, {
     ...options.listen,
     dataDir: options.dataDir,
     machine,
     version: VERSION,
     healed: options.healed,
+    getWaitReason: () => join?.waitReason,
     logger,
     tls,
     quickHttp: options.quickHttp,
@@ -121,29 +128,12 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     const url = await network.listen();
     await lock.update({ url });
     await server.start();
-    await saveStartupSettings(disk, toStartupSettings(options));
+    const ownUrl = upgradeScheme(options.advertise ?? url, options.tls);
+    const joining = await startJoin(options, { server, disk, url: ownUrl, credentials: tls?.credentials, hadEntries });
+    join = joining.join;
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
-    const startState = { credentials: tls?.credentials, hadEntriesAtStartup };
-    const joined = joinUnlessMember(
-      server,
-      options,
-      upgradeScheme(options.advertise ?? url, options.tls),
-      startState,
-    ).then(
-      async () => {
-        // Save the settings without `join`, so that a restart does not request the original voting rights again.
-        if (options.join !== undefined)
-          await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
-      },
-      async (error: unknown) => {
-        // If the join failed because the server has stopped with an error, throw the server's error instead.
-        throw (server.isRunning ? null : await server.stopped) ?? error;
-      },
-    );
-    // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
-    joined.catch(() => {});
-    return { id: options.id, server, url, stopped: server.stopped, joined, stop: () => server.stop() };
+    return { ...joining, id: options.id, server, url, stopped: server.stopped, stop: () => server.stop() };
   } catch (error) {
     await network.close();
     throw error;
@@ -160,59 +150,69 @@ export function toStartupSettings(options: NodeOptions): StartupSettings {
   return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
 }
 
-interface JoinStartupState {
-  readonly credentials: Credentials | undefined;
-  /**
-   * Whether the node had log entries at startup. A later check would mislead: if an earlier member had the same id,
-   * the leader may replicate to this node before it has requested to join.
-   */
-  readonly hadEntriesAtStartup: boolean;
+interface StartedNode extends Pick<JoinContext, 'server' | 'url' | 'credentials'> {
+  readonly disk: Disk;
+  /** Whether the log had entries when it was opened. Since then, it may have got those meant for a predecessor. */
+  readonly hadEntries: boolean;
 }
 
-/**
- * Joins the cluster, unless the node started with a log that has a configuration. This keeps a removed node from
- * rejoining by itself. A learner joins anyway, because it may have to request its promotion again.
- */
-async function joinUnlessMember(
-  server: Server,
-  { join, dataDir, logger }: NodeOptions,
-  url: string,
-  { credentials, hadEntriesAtStartup }: JoinStartupState,
-): Promise<void> {
-  if (join === undefined) return;
-  const { members } = server.status();
-  const selfMember = members.find(({ id }) => id === server.id);
-  if (hadEntriesAtStartup && selfMember === undefined && members.length > 0) return waitUntilMember(server);
-  if (hadEntriesAtStartup && selfMember !== undefined && selfMember.part !== 'learner') return;
-  const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
-  const context = {
-    dataDir,
-    incarnation: identity.incarnation,
-    logger,
-    credentials,
-    hasBeenMember: () => server.status().members.length > 0,
-    wasMemberAtStartup: hadEntriesAtStartup && selfMember !== undefined,
-    hasStopped: () => !server.isRunning,
+/** Saves the startup settings, which name a join for as long as it is unfinished, and starts the join loop if needed. */
+async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<RunningNode, 'join' | 'joined'>> {
+  const { dataDir, autoJoin, logger } = options;
+  const { server, disk, url, credentials, hadEntries } = node;
+  const own = server.status();
+  const saved = await readStartupSettings(dataDir).catch(() => undefined);
+  const pending = findPendingJoin(options.join, saved?.join, { ...own, hadEntries });
+  const wanted = pending?.part === 'none' ? undefined : pending?.part;
+  const saveAsJoined = async () => {
+    await removeJoinMark(dataDir);
+    await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
   };
-  await joinCluster(join, { id: server.id, url }, context);
-}
+  if (wanted === undefined) await saveAsJoined();
+  else await saveStartupSettings(disk, toStartupSettings({ ...options, join: pending }));
 
-/** A node that its own log does not list is either still copying the log, or about to learn that it was removed. */
-async function waitUntilMember(server: Server): Promise<void> {
-  // `status` throws once the node has stopped.
-  while (!server.status().members.some(({ id }) => id === server.id)) await delay(MEMBERSHIP_POLL_MS);
+  const isStandby = pending?.part === 'none';
+  if (isStandby)
+    logger.info(
+      `waiting to be added: raft config add ${url} --server ${pending.servers.join(',')}${formatTlsFlag(credentials?.files)}`,
+    );
+  // A member's restart must not depend on a leader, which may need that very node. `--auto-join` asks in the background.
+  const isKnownMember = wanted === undefined && own.isMember === true && autoJoin === undefined;
+  if (options.join === undefined || isStandby || isKnownMember)
+    return { join: undefined, joined: Promise.resolve(undefined) };
+
+  const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
+  const addedAt = await readAddedAt(disk, identity.incarnation);
+  const onAdded = (index: number | undefined) => saveJoinMark(disk, identity.incarnation, index);
+  if (!hadEntries) await onAdded(addedAt);
+  const { servers } = options.join;
+  const join = new ClusterJoin({ ...node, dataDir, identity, servers, wanted, addedAt, autoJoin, logger, onAdded });
+  const joined = join.run().then(
+    async (obstacle) => {
+      if (obstacle === undefined && wanted !== undefined) await saveAsJoined();
+      return obstacle;
+    },
+    async (error: unknown) => {
+      // If the join failed because the server has stopped with an error, throw the server's error instead.
+      throw (server.isRunning ? null : await server.stopped) ?? error;
+    },
+  );
+  // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
+  joined.catch(() => {});
+  return { join, joined };
 }
 
 function createNodeServer(
   options: NodeOptions,
   disk: Disk,
   lock: HeldLock,
-  { credentials, onStoreOpened }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
+  { credentials, onStoreOpened }: Pick<StartedNode, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
   const { electionTimeoutMs, heartbeatMs, join } = options;
   const findCluster =
-    join && (async () => (await fetchClusterStatus(join.servers, options.machine, credentials)).clusterId);
+    join &&
+    (async () => (await fetchClusterStatus(join.servers, options.machine, { credentials, clusterId })).clusterId);
   const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, findCluster };
   return createSystemServer({
     id,

@@ -10,6 +10,8 @@ export interface RunNodeOptions {
   /** Whether to leave damaged data to the operator instead of replacing it. */
   readonly keepsDamagedData: boolean;
   onStarted(node: RunningNode): void;
+  /** Called under `--auto-join` if the node listens, but cannot start without the other nodes. */
+  readonly onWaiting?: (() => void) | undefined;
 }
 
 /**

@@ -21,7 +21,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { checkClusterId } from './cluster-id.ts';
 import { readNodeIdentity } from './data-directory.ts';
-import { fetchClusterStatus } from './join-cluster.ts';
+import { fetchClusterStatus } from './join/cluster-status.ts';
 import { type NodeFlags, resolveNodeSettings, type SettingFormatter } from './node-settings.ts';
 import type { NodeOptions } from './open-node.ts';
 import { readStartupSettings } from './startup-settings.ts';
@@ -140,7 +140,8 @@ async function findId({ listen, advertise, peers, join, tls }: NodeFlags, machin
   if (caller?.role === 'peer') return requireNodeId(caller.name);
   const address = advertise === undefined ? listen : toHostPort(advertise);
   if (address === undefined || (peers === undefined && join === undefined)) return requireNodeId('1');
-  const members = join === undefined ? peers : (await fetchClusterStatus(join.servers, machine, credentials)).members;
+  const members =
+    join === undefined ? peers : (await fetchClusterStatus(join.servers, machine, { credentials })).members;
   const { host, port } = address;
   const self = members?.find(({ url }) => url && toHostPort(url).host === host && toHostPort(url).port === port);
   if (self !== undefined) return requireNodeId(self.id);

@@ -6,7 +6,7 @@ import { computeJsonChecksum, encodeJsonFile } from '../logfmt/json-file.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { replaceFile } from '../raft/storage/small-file.ts';
-import type { JoinOptions } from './join-cluster.ts';
+import type { JoinOptions } from './join/decide-step.ts';
 import type { NodeTlsSettings } from './node-tls.ts';
 
 export const STARTUP_FILE = 'startup.json';

@@ -169,8 +169,15 @@ function formatMembers({ voters, learners }: Membership, view: ClusterView): str
 }
 
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {
-  const { phase, waitsFor } = status.configuration;
-  if (phase === 'stable') return ['Waiting for the change to begin.'];
+  const { index, phase, waitsFor } = status.configuration;
+  if (phase === 'stable') {
+    // A joining node copies the log as a learner before it asks for its vote.
+    const copying = status.members.filter(({ part, matchIndex }) => part === 'learner' && (matchIndex ?? 0) < index);
+    const lines = copying.map(
+      ({ id, matchIndex }) => `  ${getNodeNameOrId(view, id)} has ${matchIndex ?? 0} of ${status.lastIndex} entries`,
+    );
+    return ['Waiting for the change to begin.', ...lines];
+  }
   const waitingLines = waitsFor.map((id) => {
     const matchIndex = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
     const isCatchingUp = phase === 'catching-up';

@@ -11,8 +11,10 @@ export interface Membership {
   readonly learners: readonly PeerAddress[];
 }
 
+export type MembershipView = Pick<NodeStatus, 'members' | 'configuration'>;
+
 /** Returns the current members from the leader's status. Throws `change-in-progress` during a membership change. */
-export function getStableMembership(status: NodeStatus): Membership {
+export function getStableMembership(status: MembershipView): Membership {
   const { phase } = status.configuration;
   if (phase !== 'stable') {
     throw new RaftError('change-in-progress', `A membership change is in progress (${phase}).`, {
@@ -66,14 +68,14 @@ function omitMember({ voters, learners }: Membership, id: NodeId): Membership {
 
 /** Builds a request that the leader rejects if its configuration is no longer the one in `status`. */
 export function buildMembershipRequest(
-  status: NodeStatus,
+  status: MembershipView,
   { voters, learners }: Membership,
   isForced: boolean,
 ): MembershipRequest {
   return { voters, learners, expectIndex: logIndex(status.configuration.index), isForced };
 }
 
-function listMemberAddresses({ members }: NodeStatus, suffrage: MemberStatus['part']): readonly PeerAddress[] {
+function listMemberAddresses({ members }: MembershipView, suffrage: MemberStatus['part']): readonly PeerAddress[] {
   // `part` is the member's suffrage: voter, learner, joining or leaving.
   return members
     .filter(({ part }) => part === suffrage)

@@ -42,6 +42,8 @@ export interface NodeReport {
   readonly stats: ServiceStats;
   /** The validity period of the node's certificate. Missing without TLS, and in version 0.1.0. */
   readonly certificate?: Validity;
+  /** Why the node has not finished joining, as a clause about it. */
+  readonly waits?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
 }

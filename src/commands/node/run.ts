@@ -30,7 +30,7 @@ import type { IdentityPeer } from '../../logfmt/identity.ts';
 import type { Seeds } from '../../node/auto-join/survey.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
-import type { JoinOptions } from '../../node/join-cluster.ts';
+import type { JoinOptions } from '../../node/join/decide-step.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
 import type { RunNodeOptions } from '../../node/run-node.ts';
@@ -261,6 +261,8 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     const stopError = await loadAndRunNode(options, seeds, {
       signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
+      // Otherwise `systemctl start` would hang on the first host until all the others are set up.
+      onWaiting: () => notifySystemdReady(logger),
       onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
         notifySystemdReady(logger);

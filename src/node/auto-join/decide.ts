@@ -1,8 +1,12 @@
 // What a node under `--auto-join` does next (docs/internals/decisions/0028-auto-join.md). No I/O.
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { stripScheme } from '../../lib/node-url.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { deriveClusterId } from '../cluster-id.ts';
+import { findMember, type Wait } from '../join/decide-step.ts';
+import type { FoundLeader } from '../join/join-cluster.ts';
 
 /** The cluster id lists one token for each initial member, and has at most 128 characters. */
 export const INITIAL_MEMBERS_MAX = 9;
@@ -15,9 +19,6 @@ export type Answer = { readonly url: string } & (
   | { readonly type: 'data'; readonly id: string; readonly clusterId: string }
   | { readonly type: 'unknown'; readonly problem: string }
 );
-
-/** `reason` is a clause about the node, as `raft status` shows it. */
-export type Wait = { readonly type: 'wait'; readonly reason: string };
 
 export interface EmptyNode {
   readonly id: string;
@@ -43,10 +44,12 @@ export function decideBootstrap(
   self: EmptyNode,
   answers: readonly Answer[],
 ): { readonly type: 'bootstrap'; readonly clusterId: string } | { readonly type: 'cluster-exists' } | Wait {
-  const [clusterId, ...otherIds] = new Set(answers.flatMap((each) => (each.type === 'data' ? each.clusterId : [])));
-  if (otherIds.length > 0) return waitToBootstrap('the responding nodes belong to different clusters');
-  if (clusterId !== undefined)
-    return listsToken(clusterId, self) ? { type: 'bootstrap', clusterId } : { type: 'cluster-exists' };
+  const clusters = groupByCluster(answers);
+  const own = clusters.find(({ clusterId }) => listsToken(clusterId, self));
+  if (own !== undefined && clusters.length > 1)
+    return { type: 'wait', reason: `it has no data, and ${describeConflict(clusters)}` };
+  if (own !== undefined) return { type: 'bootstrap', clusterId: own.clusterId };
+  if (clusters.length > 0) return { type: 'cluster-exists' };
   const unknown = answers.find((each) => each.type === 'unknown');
   const isBehindJoin = !self.peers.some(({ url }) => url === unknown?.url);
   if (unknown !== undefined)
@@ -77,34 +80,108 @@ function waitToBootstrap(obstacle: string): Wait {
   return { type: 'wait', reason: `it has no data, and needs a leader or all initial members: ${obstacle}` };
 }
 
-export interface Volume {
-  readonly state: 'empty' | 'intact' | 'damaged';
-  /** From `node.json`, if it is readable. */
-  readonly identity: { readonly clusterId: string; readonly incarnation: string } | undefined;
+/** The nodes that answered for one cluster. `leader` is one that a majority follows. */
+export interface SeenCluster {
+  readonly clusterId: string;
+  readonly nodes: readonly { readonly id: string; readonly url: string }[];
+  readonly leader?: NodeStatus | undefined;
 }
 
-const VOLUME_CLAUSES = { empty: 'it has no data', intact: 'it was removed', damaged: 'its data is damaged' };
+export function groupByCluster(answers: readonly Answer[]): readonly SeenCluster[] {
+  const nodes = answers.filter((answer) => answer.type === 'data');
+  const clusterIds = [...new Set(nodes.map(({ clusterId }) => clusterId))];
+  return clusterIds.map((clusterId) => ({ clusterId, nodes: nodes.filter((node) => node.clusterId === clusterId) }));
+}
+
+export interface Volume {
+  readonly id: string;
+  readonly dataDir: string;
+  /** `removed`: intact, but the node has found that it is no member. */
+  readonly state: 'empty' | 'running' | 'removed' | 'outdated' | 'damaged';
+  /** Each is undefined if the volume does not show it. */
+  readonly clusterId: string | undefined;
+  readonly incarnation: string | undefined;
+}
+
+const VOLUME_CLAUSES = {
+  empty: 'it has no data, and ',
+  running: '',
+  removed: 'it was removed, and ',
+  outdated: 'it has lost data, and ',
+  damaged: 'its data is damaged, and ',
+};
+
+const NO_LEADER_ADVICE =
+  ' (start the other nodes; if most have lost their data, restore a backup or run raft recover plan)';
+
+function waitToJoin({ state }: Volume, obstacle: string): Wait {
+  return { type: 'wait', reason: `${VOLUME_CLAUSES[state]}${obstacle}` };
+}
 
 /**
- * Decides for a node that cannot bootstrap. `run`: the volume is that of a member. `rejoin`: the node must first leave
- * the members or move its data aside.
+ * Chooses the leader whose word counts for a volume. Data is never given up for another cluster. An empty volume has
+ * nothing to lose, so it passes over clusters without a leader, such as the rest of one that was recovered.
  */
-export function decideJoin(
-  id: string,
-  { state, identity }: Volume,
-  leader: Pick<NodeStatus, 'clusterId' | 'members' | 'configuration'> | undefined,
-): { readonly type: 'run' | 'join' | 'rejoin' } | Wait {
-  const wait = (rest: string): Wait => ({ type: 'wait', reason: `${VOLUME_CLAUSES[state]}, and ${rest}` });
+export function chooseLeader(
+  volume: Volume,
+  clusters: readonly SeenCluster[],
+  peers: readonly PeerAddress[],
+): FoundLeader | Wait {
+  const leaders = clusters.flatMap(({ leader }) => leader ?? []);
+  const leader = leaders.find(({ clusterId }) => clusterId === volume.clusterId) ?? leaders[0];
+  // A running node passes through this at every start of the cluster.
   if (leader === undefined)
-    return wait(
-      'its cluster has no leader (start the other nodes; if most have lost their data, restore a backup or run raft recover plan)',
-    );
-  if (identity !== undefined && identity.clusterId !== leader.clusterId)
-    return wait('the other nodes belong to another cluster');
-  const member = leader.members.find((each) => each.id === id);
-  // The configuration has no incarnation for an initial member.
-  const isSameVolume = member !== undefined && (member.incarnation ?? identity?.incarnation) === identity?.incarnation;
-  if (state === 'intact' && isSameVolume) return { type: 'run' };
-  if (leader.configuration.phase !== 'stable') return wait('it is waiting for a membership change to finish');
-  return { type: state === 'empty' && member === undefined ? 'join' : 'rejoin' };
+    return waitToJoin(volume, `its cluster has no leader${volume.state === 'running' ? '' : NO_LEADER_ADVICE}`);
+  if (volume.clusterId !== undefined && volume.clusterId !== leader.clusterId)
+    return waitToJoin(volume, describeOtherCluster(volume, leader));
+  const isOnlyChoice = volume.state === 'empty' && leaders.length === 1 && agreesWithPeers(leader, peers);
+  if (volume.clusterId === undefined && clusters.length > 1 && !isOnlyChoice)
+    return waitToJoin(volume, describeConflict(clusters));
+  return { type: 'leader', status: leader };
+}
+
+/** False for an unrelated cluster that has taken over an address. */
+function agreesWithPeers({ members }: NodeStatus, peers: readonly PeerAddress[]): boolean {
+  return members.every((member) =>
+    peers.every((peer) => (peer.id === member.id) === (stripScheme(peer.url ?? '') === stripScheme(member.url ?? ''))),
+  );
+}
+
+function describeOtherCluster({ id, dataDir, clusterId }: Volume, leader: NodeStatus): string {
+  const rejoin = `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server ${leader.leaderUrl}`;
+  return (
+    `its volume belongs to cluster ${clusterId}, which has no leader, while node ${leader.id} leads another cluster ` +
+    `(if that one has your data, stop node ${id}, and delete its volume or run: ${rejoin})`
+  );
+}
+
+function describeConflict(clusters: readonly SeenCluster[]): string {
+  const descriptions = clusters.map(({ clusterId, nodes }) => {
+    // A node answers both at its name and at its IP address.
+    const distinct = nodes.filter((node) => nodes.find(({ id }) => id === node.id) === node);
+    return `${distinct.map(({ id, url }) => `node ${id} at ${url}`).join(', ')} to ${clusterId}`;
+  });
+  return (
+    `the other volumes belong to different clusters: ${descriptions.join('; ')} (stop the nodes of the wrong cluster, ` +
+    'and delete their volumes or run on each: raft node rejoin --data-dir DIR --server URL)'
+  );
+}
+
+/**
+ * Decides for a stopped node that cannot bootstrap. `start`: the join loop can do the rest. `rejoin`: the node must
+ * first leave the members or move its data aside.
+ */
+export function decideRejoin(
+  volume: Volume,
+  leader: Pick<NodeStatus, 'members' | 'configuration' | 'lastApplied'>,
+): { readonly type: 'start' | 'rejoin' } | Wait {
+  const { id, state, incarnation } = volume;
+  const { phase, index } = leader.configuration;
+  const member = findMember(leader, id);
+  // The node may have been added again since. The configuration has no incarnation for an initial member.
+  if (state === 'removed' && member !== undefined && (member.incarnation ?? incarnation) === incarnation)
+    return { type: 'start' };
+  if (phase !== 'stable' || leader.lastApplied < index)
+    return waitToJoin(volume, 'it is waiting for a membership change to finish');
+  return { type: state === 'empty' && member === undefined ? 'start' : 'rejoin' };
 }

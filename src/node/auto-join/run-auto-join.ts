@@ -7,16 +7,20 @@ import type { TlsOptions } from '../../net/http/tls-acceptor.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { openDataDirectory, readNodeIdentity } from '../data-directory.ts';
+import type { Wait } from '../join/decide-step.ts';
+import { describeFailedAttempt, type FoundLeader } from '../join/join-cluster.ts';
 import { loadNodeTls } from '../node-tls.ts';
-import { type NodeOptions, toStartupSettings } from '../open-node.ts';
+import { type NodeOptions, type RunningNode, toStartupSettings } from '../open-node.ts';
+import { readRecordedPeers } from '../recovery/recorded-peers.ts';
 import { prepareRejoin } from '../recovery/rejoin.ts';
 import { RECOVERY_INTERVAL_MS_MIN, type RunNodeOptions, runNode } from '../run-node.ts';
 import { eraseToken, loadToken, requireBlankVolume } from './bootstrap-token.ts';
-import { decideBootstrap, decideJoin, formatOffer, type Volume } from './decide.ts';
-import { fetchAnswers, findLeader, type Seeds } from './survey.ts';
+import { chooseLeader, decideBootstrap, decideRejoin, formatOffer, type Volume } from './decide.ts';
+import { fetchAnswers, fetchClusters, type Seeds } from './survey.ts';
 import { serveWhileWaiting, type WaitingNode } from './waiting-node.ts';
 
 const POLL_MS = 250;
+const OUTDATED_POLL_MS = 1_000;
 
 const REMOVED_REASON = 'it was removed from the cluster (stop it permanently; if it restarts, it joins again)';
 
@@ -25,10 +29,10 @@ interface Context {
   readonly seeds: Seeds;
   readonly tls: TlsOptions | undefined;
   readonly signal: AbortSignal;
+  readonly onWaiting: RunNodeOptions['onWaiting'];
 }
 
-/** How to start the node. `isJoining`: a leader has just been found, and the node asks it to be added. */
-type Start = Pick<NodeOptions, 'join' | 'healed' | 'advertise'> & { readonly isJoining: boolean };
+type Start = Partial<Pick<NodeOptions, 'join' | 'clusterId' | 'healed' | 'advertise'>>;
 
 /** Like `runNode`, but bootstraps, joins or rejoins as the volume requires, and waits for as long as that takes. */
 export async function runAutoJoin(
@@ -36,13 +40,13 @@ export async function runAutoJoin(
   seeds: Seeds,
   runOptions: RunNodeOptions,
 ): Promise<RaftError | null> {
-  const { signal } = runOptions;
+  const { signal, onWaiting } = runOptions;
   const tls = loadNodeTls(options.tls, options);
-  const context = { options, seeds, tls, signal };
+  const context = { options, seeds, tls, signal, onWaiting };
   let lastDamageAtMs = Number.NEGATIVE_INFINITY;
   let start = await serveWhileWaiting(options, tls, (node) => prepareFirstStart(context, node));
   while (start !== undefined && !signal.aborted) {
-    const { stopReason, wasMember } = await runAndCheckMembership(context, start, runOptions);
+    const { stopReason, isOutdated, wasListed } = await runWhileMember(context, start, runOptions);
     if (signal.aborted) break;
     const isDamaged = stopReason?.code === 'damaged';
     if (isDamaged) {
@@ -52,7 +56,8 @@ export async function runAutoJoin(
       options.logger.warn(`${stopReason.message} This node will copy the data from the other nodes again.`);
     } else if (stopReason !== null && stopReason.code !== 'removed') return stopReason;
     start = await serveWhileWaiting(options, tls, async (node) => {
-      if (isDamaged || !wasMember) return await waitToJoin(context, node, isDamaged ? 'damaged' : 'intact');
+      if (isDamaged || isOutdated) return await waitToJoin(context, node, isDamaged ? 'damaged' : 'outdated');
+      if (!wasListed) return await waitToJoin(context, node, 'removed');
       // An exit would undo the removal: the supervisor would restart the node, and it would join again.
       node.setReason(REMOVED_REASON);
       if (!signal.aborted) await once(signal, 'abort');
@@ -69,7 +74,7 @@ async function prepareFirstStart(context: Context, node: WaitingNode): Promise<S
   // Erase the token after `node.json` is written, but before the first vote. A restart repeats this after a crash.
   node.setOffer(undefined);
   await eraseToken(node.disk);
-  if (await hasData(node.disk)) return { join: context.options.join, isJoining: false };
+  if (await hasData(node.disk)) return {};
   return await waitToJoin(context, node, 'empty');
 }
 
@@ -80,13 +85,14 @@ async function hasData(disk: Disk): Promise<boolean> {
 }
 
 /** Returns once the volume is initialized as that of an initial member, or is known never to become one. */
-async function waitToBootstrap({ options, seeds, tls, signal }: Context, node: WaitingNode): Promise<void> {
+async function waitToBootstrap({ options, seeds, tls, signal, onWaiting }: Context, node: WaitingNode): Promise<void> {
   const { id, name, dataDir: directory, logger } = options;
   await requireBlankVolume(directory);
   const token = await loadToken(node.disk);
   if (token === undefined) return;
   const self = { id, peers: seeds.peers, token };
   node.setOffer(formatOffer(self));
+  onWaiting?.();
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {
     const decision = decideBootstrap(self, await fetchAnswers(seeds, tls?.credentials));
     if (decision.type === 'cluster-exists') return;
@@ -103,62 +109,95 @@ async function waitToBootstrap({ options, seeds, tls, signal }: Context, node: W
 }
 
 async function waitToJoin(context: Context, node: WaitingNode, state: Volume['state']): Promise<Start | undefined> {
+  const volume = await readVolume(context.options, state);
+  context.onWaiting?.();
   for (; !context.signal.aborted; await sleep(POLL_MS, context.signal)) {
     await node.lock.requireHeld();
     try {
-      const start = await tryToJoin(context, node, state);
+      const start = await prepareVolume(context, node, volume);
       if (start !== undefined) return start;
     } catch (error) {
-      node.setReason(`it cannot join yet. ${toRaftError(error).message.replace(/\.$/, '')}`);
+      node.setReason(describeFailedAttempt(toRaftError(error).message));
     }
   }
   return undefined;
 }
 
-async function tryToJoin(context: Context, node: WaitingNode, state: Volume['state']): Promise<Start | undefined> {
-  const { id, dataDir, logger } = context.options;
-  const { decision, leader } = await askLeader(context, state);
+/** Makes a volume fit to join. Returns undefined if the node has to wait. */
+async function prepareVolume(context: Context, node: WaitingNode, volume: Volume): Promise<Start | undefined> {
+  const { id, dataDir, state } = volume;
+  const { logger } = context.options;
+  const found = await findLeader(context, volume);
+  if (found.type === 'wait') return void node.setReason(found.reason);
+  const decision = decideRejoin(volume, found.status);
   if (decision.type === 'wait') return void node.setReason(decision.reason);
-  if (decision.type === 'run') return { join: context.options.join, isJoining: false };
-  const servers = (leader?.members ?? []).flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
-  if (decision.type === 'join') return { join: { servers, part: 'voter' }, isJoining: true };
+  const { clusterId, members } = found.status;
+  const servers = members.flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
+  if (decision.type === 'start') return { clusterId, join: { servers, part: 'voter' } };
   const credentials = context.tls?.credentials;
   const { oldDataDir, ...rejoin } = await prepareRejoin({
     dataDir,
     id,
-    targetCluster: { servers, localCluster: undefined, credentials, clusterId: leader?.clusterId },
+    targetCluster: { servers, localCluster: undefined, credentials, clusterId },
     certificate: credentials,
     startup: toStartupSettings(context.options),
     lock: node.lock,
     withProgress: (_client, _view, change) => change(),
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
-  return { ...rejoin, isJoining: true, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
+  if (rejoin.join.part === 'learner')
+    logger.warn(`Node ${id} was a learner, and stays one. To let it vote: raft config promote ${id}`);
+  return { ...rejoin, clusterId, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
 }
 
-async function askLeader({ options, seeds, tls }: Context, state: Volume['state']) {
-  const leader = await findLeader(await fetchAnswers(seeds, tls?.credentials), tls?.credentials);
-  const identity = await readNodeIdentity(options.dataDir);
-  return { leader, decision: decideJoin(options.id, { state, identity }, leader) };
+async function readVolume(options: NodeOptions, state: Volume['state']): Promise<Volume> {
+  const { id, dataDir } = options;
+  const identity = await readNodeIdentity(dataDir);
+  const clusterId = identity?.clusterId ?? (await readRecordedPeers(dataDir, options)).clusterId;
+  return { id, dataDir, state, clusterId, incarnation: identity?.incarnation };
+}
+
+async function findLeader(
+  { seeds, tls }: Context,
+  volume: Volume,
+  memberUrls: readonly string[] = [],
+): Promise<FoundLeader | Wait> {
+  return chooseLeader(volume, await fetchClusters(seeds, memberUrls, tls?.credentials), seeds.peers);
 }
 
 /**
- * Runs the node, and asks for a leader until one tells whether the volume is that of a member. If it is not, stops the
- * node. `wasMember` thus tells a removal during this run from one before it.
+ * Runs the node, and stops it if its join loop finds that the volume cannot be a member. `wasListed` tells a removal
+ * during this run from one before it.
  */
-async function runAndCheckMembership(context: Context, { isJoining, ...start }: Start, runOptions: RunNodeOptions) {
+async function runWhileMember(context: Context, start: Start, runOptions: RunNodeOptions) {
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
-  let wasMember = isJoining;
-  const checkMembership = async () => {
-    for (; !wasMember && !signal.aborted; await sleep(POLL_MS, signal)) {
-      const type = (await askLeader(context, 'intact').catch(() => undefined))?.decision.type;
-      if (type === 'rejoin') stop.abort();
-      wasMember = type === 'run';
-    }
+  const autoJoin = {
+    findLeader: async (memberUrls: readonly string[]) =>
+      findLeader(context, await readVolume(context.options, 'running'), memberUrls),
   };
-  const running = runNode({ ...context.options, ...start }, { ...runOptions, signal, keepsDamagedData: true });
-  void checkMembership();
-  const stopReason = await running.finally(() => stop.abort());
-  return { stopReason, wasMember };
+  let running: RunningNode | undefined;
+  let isOutdated = false;
+  const stopAtObstacle = async ({ server, join, joined }: RunningNode) => {
+    let obstacle = await joined;
+    // A peer can report lost data at any time, for example one that was down when this node started.
+    while (obstacle === undefined && !signal.aborted) {
+      await sleep(OUTDATED_POLL_MS, signal);
+      if (server.status().isOutdated) obstacle = await join?.run();
+    }
+    isOutdated = obstacle !== undefined && obstacle.type !== 'removed';
+    stop.abort();
+  };
+  const onStarted = (node: RunningNode) => {
+    running = node;
+    runOptions.onStarted(node);
+    // This rejects only if the node stops, and `runNode` then returns the reason.
+    stopAtObstacle(node).catch(() => {});
+  };
+  const stopReason = await runNode(
+    { ...context.options, ...start, autoJoin },
+    { signal, keepsDamagedData: true, onStarted },
+  );
+  stop.abort();
+  return { stopReason, isOutdated, wasListed: running?.join?.wasListed === true };
 }

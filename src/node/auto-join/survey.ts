@@ -3,7 +3,6 @@
 import { lookup } from 'node:dns/promises';
 import { toHostPort } from '../../client/addresses.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
-import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -11,7 +10,7 @@ import { HttpAgents } from '../../net/http/agents.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import type { Answer } from './decide.ts';
+import { type Answer, groupByCluster, type SeenCluster } from './decide.ts';
 
 export interface Seeds {
   /** The initial members, sorted by id. */
@@ -20,10 +19,15 @@ export interface Seeds {
   readonly services: readonly string[];
 }
 
-export async function fetchAnswers(seeds: Seeds, credentials: Credentials | undefined): Promise<readonly Answer[]> {
+export async function fetchAnswers(
+  seeds: Seeds,
+  credentials: Credentials | undefined,
+  memberUrls: readonly string[] = [],
+): Promise<readonly Answer[]> {
   const agents = new HttpAgents({}, credentials);
+  const urls = new Set([...seeds.peers.map(({ url = '' }) => url), ...memberUrls]);
   const answers = await Promise.all([
-    ...seeds.peers.map(({ url = '' }) => fetchAnswer(agents, url)),
+    ...[...urls].map((url) => fetchAnswer(agents, url)),
     ...seeds.services.map((url) => fetchServiceAnswers(agents, url)),
   ]);
   agents.destroy();
@@ -49,12 +53,17 @@ async function fetchAnswer(agents: HttpAgents, url: string): Promise<Answer> {
   return { type: 'unknown', url, problem: 'is starting, or still has state from an earlier cluster' };
 }
 
-/** Returns the status of a leader that a majority follows. Throws if the nodes belong to different clusters. */
-export async function findLeader(
-  answers: readonly Answer[],
+/** Finds the clusters that answer at the seeds or at `memberUrls`, and the leader of each. */
+export async function fetchClusters(
+  seeds: Seeds,
+  memberUrls: readonly string[],
   credentials: Credentials | undefined,
-): Promise<NodeStatus | undefined> {
-  const servers = [...new Set(answers.flatMap(({ type, url }) => (type === 'data' ? url : [])))];
-  if (servers.length === 0) return undefined;
-  return (await fetchClusterView({ servers, localCluster: undefined, credentials }, 0)).leader;
+): Promise<readonly SeenCluster[]> {
+  const addLeader = async (cluster: SeenCluster) => {
+    const { clusterId, nodes } = cluster;
+    const servers = [...new Set(nodes.map(({ url }) => url))];
+    const { leader } = await fetchClusterView({ servers, clusterId, localCluster: undefined, credentials }, 0);
+    return { ...cluster, leader };
+  };
+  return await Promise.all(groupByCluster(await fetchAnswers(seeds, credentials, memberUrls)).map(addLeader));
 }

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { makeDirectory } from '../../lib/sys/owner.ts';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE, OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
+import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE, OLD_DATA_PREFIX, SNAPSHOT_DIRECTORY } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { openDataDisk } from '../data-directory.ts';
+import { JOINING_FILE } from '../join/join-mark.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
@@ -19,8 +20,7 @@ export interface MoveAsideOptions {
 
 /**
  * Moves a node's data into a numbered subdirectory of its data directory, and returns that path. The startup settings
- * and the lock stay in place. Retains the last three such subdirectories. Errors: `already-running`, `not-permitted`,
- * `disk-full`.
+ * and the lock stay in place. Errors: `already-running`, `not-permitted`, `disk-full`.
  */
 export async function moveDataAside(
   directory: string,
@@ -33,20 +33,13 @@ export async function moveDataAside(
     if (startup !== undefined) await saveStartupSettings(disk, startup);
     await beforeMoving?.();
     const names = await readdir(directory);
-    const oldDirNumbers = names.flatMap((name) =>
-      name.startsWith(OLD_DATA_PREFIX) ? Number(name.slice(OLD_DATA_PREFIX.length)) : [],
-    );
-    const lastNumber = Math.max(0, ...oldDirNumbers);
-    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${lastNumber + 1}`);
+    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${(listOldDataNumbers(names)[0] ?? 0) + 1}`);
     await makeDirectory(oldDataDir);
     const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
     // Move `node.json` first and the log last. A crash then leaves a log without `node.json`, which counts as damage.
     for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
       await renameWhenFree(join(directory, name), join(oldDataDir, name));
-    // Delete the oldest copies, so that repeated damage does not fill the disk.
-    for (const dirNumber of oldDirNumbers)
-      if (dirNumber <= lastNumber + 1 - OLD_DATA_DIRS_MAX)
-        await rm(join(directory, `${OLD_DATA_PREFIX}${dirNumber}`), { recursive: true });
+    await deleteOldestData(directory);
     return oldDataDir;
   } finally {
     if (heldLock === undefined) await lock.release();
@@ -58,7 +51,29 @@ function getMoveOrder(name: string): number {
   return name === LOG_DIRECTORY ? 2 : 1;
 }
 
-const OLD_DATA_DIRS_MAX = 3;
+/** Newest first. */
+function listOldDataNumbers(names: readonly string[]): readonly number[] {
+  const pattern = new RegExp(`^${OLD_DATA_PREFIX}([1-9]\\d*)$`);
+  return names
+    .flatMap((name) => pattern.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => b - a);
+}
+
+/** Unfinished joins are counted apart, so that no number of attempts displaces the data of a member. */
+const OLD_DATA_DIRS_MAX = { member: 3, attempt: 1 };
+
+/** Keeps repeated damage from filling the disk. */
+async function deleteOldestData(directory: string): Promise<void> {
+  const counts = { member: 0, attempt: 0 };
+  for (const number of listOldDataNumbers(await readdir(directory))) {
+    const path = join(directory, `${OLD_DATA_PREFIX}${number}`);
+    const names = await readdir(path);
+    const hasData = [NODE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].some((name) => names.includes(name));
+    const kind = hasData && !names.includes(JOINING_FILE) ? 'member' : 'attempt';
+    if (++counts[kind] > OLD_DATA_DIRS_MAX[kind]) await rm(path, { recursive: true });
+  }
+}
 
 /** The subdirectory in which `recoverNode` builds the new data. */
 export const STAGING_DIRECTORY = 'prepared';

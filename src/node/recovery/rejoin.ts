@@ -30,17 +30,15 @@ import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
-import type { JoinOptions } from '../join-cluster.ts';
+import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../join/decide-step.ts';
 import { chooseOwnUrl, isOwnUrl } from '../own-address.ts';
-import type { StartupSettings } from '../startup-settings.ts';
+import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
 import { moveDataAside } from './move-data-aside.ts';
 
 const LEADER_POLL_MS = 100;
 
 /** Messages that were in flight when the node stopped may still arrive for this long. */
 const IN_FLIGHT_MARGIN_MS = 500;
-
-export type JoinSuffrage = 'voter' | 'learner';
 
 export interface RejoinOptions {
   readonly dataDir: string;
@@ -66,7 +64,8 @@ export async function prepareRejoin(
   await requireCanRejoin(targetCluster, { id, machine: startup?.machine ?? null, certificate });
   const { members } = await fetchLeaderStatus(targetCluster);
   const member = members.find((each) => each.id === id);
-  const suffrage = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
+  const saved = await readStartupSettings(dataDir).catch(() => undefined);
+  const suffrage = chooseRejoinSuffrage(member, saved?.join?.part, startup?.join?.part);
   const joinOptions = { servers: targetCluster.servers, part: suffrage };
   const advertise = startup && chooseOwnUrl(startup, member?.url);
   // `moveDataAside` saves the join options first, so that the next start resumes an interrupted rejoin.

@@ -14,7 +14,6 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
   type AnyRoute,
-  buildErrorResponse,
   buildJsonResponse,
   createGetRoute,
   type FastPathRequest,
@@ -23,12 +22,14 @@ import {
   type RouteRequest,
   type RouteResponse,
   TEXT_CONTENT_TYPE,
+  toErrorBody,
 } from '../../net/http/route.ts';
 import { includesRole } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { createGetQuery } from '../../raft/kv/get-query.ts';
 import { encodeKvRequest } from '../../raft/kv/protocol.ts';
 import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { createNotReadyError } from '../../raft/runtime/validation.ts';
 import {
   type CommandResult,
   type Consistency,
@@ -52,6 +53,8 @@ export interface ClientRoutesOptions {
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
   /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports the disk's current status. */
   checkDisk?(): Promise<void>;
+  /** Returns `NodeReport.waits`. The node is not ready while there is a reason. */
+  readonly getWaitReason?: (() => string | undefined) | undefined;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly healed?: NodeReport['healed'];
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
@@ -258,12 +261,18 @@ function parseConsistency(request: FastPathRequest): Consistency {
   });
 }
 
-async function handleReadiness({ service, readyTimeoutMs }: ClientRoutesOptions): Promise<RouteResponse> {
+async function handleReadiness({
+  service,
+  readyTimeoutMs,
+  getWaitReason,
+}: ClientRoutesOptions): Promise<RouteResponse> {
   try {
     await service.ready({ timeoutMs: readyTimeoutMs ?? READY_TIMEOUT_MS });
+    const waits = getWaitReason?.();
+    if (waits !== undefined) throw createNotReadyError(waits);
     return { status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ready\n' };
   } catch (error) {
-    return buildErrorResponse(toRaftError(error), 503);
+    return buildJsonResponse(503, { ...toErrorBody(toRaftError(error)), waits: getWaitReason?.() });
   }
 }
 
@@ -275,6 +284,7 @@ function buildNodeReport(options: ClientRoutesOptions): NodeReport {
     stats: service.stats(),
     ...(certificate && { certificate }),
     ...(healed && { healed }),
+    waits: options.getWaitReason?.(),
   };
 }
 

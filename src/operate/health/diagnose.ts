@@ -47,6 +47,7 @@ const RULES: readonly HealthRule[] = [
   availabilityRules.findBlockedElection,
   availabilityRules.findMissingLeader,
   availabilityRules.findFrequentElections,
+  availabilityRules.findUnfinishedJoins,
   availabilityRules.findNodesNotAdded,
   dataRules.findDivergedStates,
   clockRules.findClockSkew,

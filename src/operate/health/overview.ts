@@ -163,6 +163,7 @@ export type ProblemCode =
   | 'frequent-elections'
   // A node runs but is not a member.
   | 'not-added'
+  | 'not-ready'
   | 'states-differ'
   | 'machines-differ'
   // A member's state machine has no name, so it cannot be compared with those of the other members.

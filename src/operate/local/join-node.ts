@@ -2,7 +2,9 @@ import { rm } from 'node:fs/promises';
 import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createLightClient } from '../../client/http-client.ts';
+import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -60,7 +62,11 @@ async function waitForMembership(
   const hasJoined = async (): Promise<boolean> => {
     const { leader } = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
     const memberRole = leader?.members.find(({ id }) => id === child.node.id)?.part;
-    return memberRole === joins && leader?.configuration.phase === 'stable';
+    if (memberRole !== joins || leader?.configuration.phase !== 'stable') return false;
+    const probe = new NodeProbe(child.credentials);
+    const result = await probe.fetchReport(child.node.url, { timeoutMs: CLIENT_TIMEOUT_MS });
+    probe.close();
+    return result.type === 'report' && result.report.waits === undefined;
   };
   const view = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
   using client = createLightClient(toTargetCluster(cluster));

@@ -2,14 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { parsePeers } from '../../../src/client/addresses.ts';
 import {
   type Answer,
+  chooseLeader,
   decideBootstrap,
-  decideJoin,
+  decideRejoin,
   formatOffer,
   INITIAL_MEMBERS_MAX,
   TOKEN_BYTES,
   type Volume,
 } from '../../../src/node/auto-join/decide.ts';
 import { checkClusterId } from '../../../src/node/cluster-id.ts';
+import { member, statusOf } from '../../cli/statuses.ts';
 
 const PEERS = parsePeers('1=http://n1:1,2=http://n2:1,3=http://n3:1');
 const OTHER_PEERS = parsePeers('1=http://n1:1,2=http://n2:1');
@@ -68,6 +70,12 @@ describe('a node with an unused token', () => {
     expect(decideBootstrap(node('1'), [...allEmpty, withData('5', 'old')])).toEqual({ type: 'cluster-exists' });
   });
 
+  it('goes on to join if several clusters answer, and none lists its token', () => {
+    expect(decideBootstrap(node('3'), [withData('1', 'new'), withData('2', 'old')])).toEqual({
+      type: 'cluster-exists',
+    });
+  });
+
   it('composes a valid cluster id for the most initial members', () => {
     const ids = Array.from({ length: INITIAL_MEMBERS_MAX }, (_, position) => String(position + 1));
     const peers = parsePeers(ids.map((id) => `${id}=${urlOf(id)}`).join(','));
@@ -79,30 +87,65 @@ describe('a node with an unused token', () => {
 });
 
 describe('a node that cannot bootstrap', () => {
-  const identity = { clusterId: 'c', incarnation: 'mine' };
-  const volumeOf = (state: Volume['state']) => ({ state, identity: state === 'empty' ? undefined : identity });
-  const leaderOf = (members: readonly object[], phase = 'stable', clusterId = 'c') =>
-    ({ clusterId, members, configuration: { phase } }) as Parameters<typeof decideJoin>[2];
+  const volumeOf = (state: Volume['state'], clusterId?: string): Volume => ({
+    id: '2',
+    dataDir: '/data',
+    state,
+    clusterId,
+    incarnation: clusterId && 'mine',
+  });
+  const leaderless = (clusterId: string, id: string) => ({ clusterId, nodes: [{ id, url: urlOf(id) }] });
+  const led = (clusterId: string, id: string, members = [member(id, { url: urlOf(id) })]) => ({
+    ...leaderless(clusterId, id),
+    leader: statusOf(id, { clusterId, members, leaderUrl: urlOf(id) }),
+  });
 
   it.each([
-    ['empty', [], 'join'],
-    ['empty', [{ id: '2', incarnation: null }], 'rejoin'],
-    ['empty', [{ id: '2', incarnation: 'lost' }], 'rejoin'],
-    ['intact', [], 'rejoin'],
-    ['intact', [{ id: '2', incarnation: null }], 'run'],
-    ['intact', [{ id: '2', incarnation: 'mine' }], 'run'],
-    ['intact', [{ id: '2', incarnation: 'later' }], 'rejoin'],
-    ['damaged', [{ id: '2', incarnation: 'mine' }], 'rejoin'],
-  ] as const)('with a volume that is %s and the members %j: %s', (state, members, type) => {
-    expect(decideJoin('2', volumeOf(state), leaderOf(members))).toEqual({ type });
+    ['empty', [], 'start'],
+    ['empty', [null], 'rejoin'],
+    ['empty', ['lost'], 'rejoin'],
+    ['removed', [], 'rejoin'],
+    ['removed', [null], 'start'],
+    ['removed', ['mine'], 'start'],
+    ['removed', ['later'], 'rejoin'],
+    ['damaged', ['mine'], 'rejoin'],
+    ['outdated', ['mine'], 'rejoin'],
+  ] as const)('with a volume that is %s, and listed as %j: %s', (state, incarnations, type) => {
+    const members = incarnations.map((incarnation) => member('2', { incarnation }));
+    expect(decideRejoin(volumeOf(state, 'c'), statusOf('1', { members }))).toEqual({ type });
   });
 
-  it.each(['empty', 'intact', 'damaged'] as const)('waits for a leader and stable members if %s', (state) => {
-    expect(decideJoin('2', volumeOf(state), undefined)).toEqual(waiting('raft recover plan'));
-    expect(decideJoin('2', volumeOf(state), leaderOf([], 'joint'))).toEqual(waiting('membership change'));
+  it.each(['empty', 'removed', 'damaged'] as const)('waits for a leader and stable members if %s', (state) => {
+    const configuration = { index: 5, phase: 'joint', waitsFor: [] } as const;
+    expect(chooseLeader(volumeOf(state), [leaderless('c', '1')], PEERS)).toEqual(waiting('raft recover plan'));
+    expect(decideRejoin(volumeOf(state), statusOf('1', { configuration }))).toEqual(waiting('membership change'));
   });
 
-  it.each(['intact', 'damaged'] as const)('never gives up %s data for another cluster', (state) => {
-    expect(decideJoin('2', volumeOf(state), leaderOf([], 'stable', 'other'))).toEqual(waiting('another cluster'));
+  it.each(['running', 'removed', 'outdated', 'damaged'] as const)(
+    'never gives up %s data for another cluster',
+    (state) => {
+      expect(chooseLeader(volumeOf(state, 'old'), [led('new', '1')], PEERS)).toEqual(
+        waiting('raft node rejoin --data-dir /data --server http://n1:1'),
+      );
+      expect(chooseLeader(volumeOf(state, 'old'), [led('new', '1'), led('old', '3')], PEERS)).toMatchObject({
+        status: { clusterId: 'old' },
+      });
+    },
+  );
+
+  it('joins a recovered cluster with an empty volume, although an old volume is left', () => {
+    expect(chooseLeader(volumeOf('empty'), [leaderless('old', '3'), led('new', '1')], PEERS)).toMatchObject({
+      status: { clusterId: 'new' },
+    });
+  });
+
+  it.each([
+    ['both have a leader', 'empty', [led('a', '1'), led('b', '3')]],
+    ['its data could be from either', 'damaged', [led('a', '1'), leaderless('b', '3')]],
+    ['the leader has other members than --peers', 'empty', [led('a', '1', [member('2')]), leaderless('b', '3')]],
+  ] as const)('names the volumes of two clusters if %s', (_name, state, clusters) => {
+    expect(chooseLeader(volumeOf(state), clusters, PEERS)).toEqual(
+      waiting('node 1 at http://n1:1 to a; node 3 at http://n3:1 to b'),
+    );
   });
 });

@@ -345,7 +345,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /readyz': {
     id: 'isReady',
     tag: 'monitoring',
-    summary: 'Check readiness: whether the node can serve a linearizable read.',
+    summary: 'Check readiness: whether the node has joined, has its data, and can serve a linearizable read.',
     response: TEXT_CONTENT,
     errors: [],
     extraStatuses: { 503: 'The node is not ready.' },

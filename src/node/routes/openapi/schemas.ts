@@ -63,6 +63,7 @@ const member = object<MemberStatus>({
   matchIndex: annotate('Null on all nodes but the leader.', nullable(integer)),
   // The random id of the member's data directory.
   incarnation: nullable(string),
+  origin: optional(annotate('How a learner became one, if known.', enumeration('added', 'demoted'))),
   // `dialect` and `mayBeOriginal` have constant values, and are sent only for clients of the first release.
   dialect: optional(enumeration('extended')),
   mayBeOriginal: optional(boolean),
@@ -88,6 +89,7 @@ export const nodeStatus = object<NodeStatus>({
   logTimeMs: optional(integer),
   machine: string,
   commands: optional(array(string)),
+  isMember: optional(boolean),
   isOutdated: boolean,
   outdatedBy: optional(id),
   abstainThrough: optional(integer),
@@ -190,6 +192,7 @@ const serviceStats = object<ServiceStats>({
 export const nodeReport = object<NodeReport>({
   status: nodeStatus,
   stats: serviceStats,
+  waits: optional(annotate('Why the node has not finished joining.', string)),
   healed: optional(object({ atMs: number, oldDataDir: string })),
   certificate: optional(object({ startsMs: integer, endsMs: integer })),
 });

@@ -338,6 +338,29 @@ export function findMajorityOutOfReach(
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 
+/** Reports why nodes have not finished joining, even if they are no members yet. Other rules explain a missing leader. */
+export function findUnfinishedJoins(
+  { nodes, leader }: Observation,
+  diagnosed: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  if (leader === null) return [];
+  const findReason = (node: ObservedNode): string | undefined => {
+    if (!isRunning(node))
+      return node.state === 'starting' && !diagnosed.has(node) ? node.probeFailure?.reason : undefined;
+    const { waits, status } = node.report;
+    const member = leader.status.members.find(({ id }) => id === status.id);
+    // A voter or a removed node only waits to hear what the leader already shows.
+    const isSettled = member === undefined ? status.members.length > 0 : member.part === 'voter' && status.isMember;
+    return isSettled ? undefined : waits;
+  };
+  return nodes.flatMap((node): readonly Finding[] => {
+    const reason = findReason(node);
+    if (reason === undefined) return [];
+    const suggestions = ['It does not vote, so do not count on it when you stop another node.'];
+    return [{ code: 'not-ready', nodes: [node], message: `${node.name} is not ready: ${reason}.`, suggestions }];
+  });
+}
+
 /** Reports nodes that are running but have never been part of a configuration. */
 export function findNodesNotAdded({ nodes, leader, membershipSource }: Observation): readonly Finding[] {
   const isBeingAdded = (id: string): boolean =>

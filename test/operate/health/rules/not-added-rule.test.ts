@@ -55,3 +55,17 @@ describe('a node that runs but was never added', () => {
     ]);
   });
 });
+
+it('a node that has not finished joining is named with its reason, whether it runs or waits to start', () => {
+  const { url, response } = newNode(0);
+  const reason = 'it is waiting for a membership change to finish';
+  for (const each of [
+    { ...response, report: { ...response.report, waits: reason } },
+    { type: 'starting', reason } as const,
+  ]) {
+    const observation = buildObservation([...threeNodes(), { url, response: each }], { knownNodes: KNOWN }, 0);
+    expect(diagnose(observation, PLACE)).toMatchObject([
+      { code: 'not-ready', message: expect.stringContaining(`is not ready: ${reason}.`) },
+    ]);
+  }
+});

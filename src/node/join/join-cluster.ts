@@ -1,0 +1,226 @@
+import type { RaftClient } from '../../client/client-types.ts';
+import { createLightClient } from '../../client/http-client.ts';
+import type { MembershipView } from '../../client/protocol/membership-plan.ts';
+import { buildMembershipRequest, getStableMembership, planSetMember } from '../../client/protocol/membership-plan.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
+import type { Server } from '../../raft/server.ts';
+import { decideJoinStep, findMember, type JoinSuffrage, type Obstacle, type Wait } from './decide-step.ts';
+
+const POLL_MS = 250;
+
+/** How long the leader may report another running node with this id. It takes a while to notice that one has stopped. */
+const DUPLICATE_NODE_WAIT_MS = 5_000;
+
+/**
+ * Error codes worth retrying: another change is in progress, the leader was lost during the request, or no member
+ * responds because the whole cluster is starting. `unreachable` does not mean a wrong address here: a node with an
+ * empty directory has already reached a member in `fetchClusterStatus`.
+ */
+const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
+  'change-in-progress',
+  'answered-no',
+  'outcome-unknown',
+  'no-leader',
+  'not-leader',
+  'stopping',
+  'unreachable',
+]);
+
+export type FoundLeader = { readonly type: 'leader'; readonly status: NodeStatus };
+
+export interface JoinContext {
+  readonly server: Pick<Server, 'id' | 'status' | 'ready' | 'isRunning' | 'stopped'>;
+  readonly url: string;
+  readonly dataDir: string;
+  readonly identity: { readonly clusterId: string; readonly incarnation: string };
+  /** Base URLs of members. */
+  readonly servers: readonly string[];
+  /** See `JoinState`. */
+  readonly wanted: JoinSuffrage | undefined;
+  readonly addedAt: number | undefined;
+  /** Set under `--auto-join`, which has its own search for the leader, and never gives up. */
+  readonly autoJoin: { findLeader(memberUrls: readonly string[]): Promise<FoundLeader | Wait> } | undefined;
+  readonly credentials: Credentials | undefined;
+  readonly logger: Logger;
+  onAdded(index: number): Promise<void>;
+}
+
+/** The one loop that makes a running node a member, or finds out that its data directory cannot be one. */
+export class ClusterJoin {
+  /** Why the node is not ready, as a clause. Undefined once it has joined. */
+  waitReason: string | undefined = 'it is looking for the leader';
+  /** Whether a leader has listed this data directory during this run. */
+  wasListed = false;
+  readonly #context: JoinContext;
+  readonly #stopController = new AbortController();
+  #addedAt: number | undefined;
+  /** The configuration index at the time of a request to be added whose outcome is unknown. */
+  #maybeAddedAt: number | undefined;
+  #duplicateSinceMs: number | undefined;
+
+  constructor(context: JoinContext) {
+    this.#context = context;
+    this.#addedAt = context.addedAt;
+    void context.server.stopped.then(() => this.#stopController.abort());
+  }
+
+  /**
+   * Resolves once the leader lists this directory in the wanted role, or with an obstacle that only a rejoin removes.
+   * Rejects when the server stops. Without `--auto-join`, it also rejects with `removed`, `configuration` if the
+   * member's data is lost, `already-running`, and the errors of `RaftService.changeConfiguration`.
+   */
+  async run(): Promise<Obstacle | undefined> {
+    const { server, autoJoin } = this.#context;
+    for (;;) {
+      try {
+        const result = await this.#advance();
+        if (result?.type !== 'wait') return result;
+        this.#setWaitReason(result.reason, 'info');
+      } catch (thrown) {
+        const { code, message } = toRaftError(thrown);
+        if (!server.isRunning || (autoJoin === undefined && !TRANSIENT_CODES.has(code))) throw thrown;
+        const isConflict = code === 'change-in-progress' || code === 'answered-no';
+        this.#setWaitReason(describeFailedAttempt(message), isConflict ? 'info' : 'warn');
+      }
+      await sleep(POLL_MS, this.#stopController.signal);
+    }
+  }
+
+  /** Takes steps until the node has to wait. Returns undefined if it has joined. */
+  async #advance(): Promise<Wait | Obstacle | undefined> {
+    const { server, identity, wanted, autoJoin, logger } = this.#context;
+    const { incarnation } = identity;
+    const found = await this.#findLeader();
+    if (found.type === 'wait') return found;
+    const leader = found.status;
+    const addedAt = this.#addedAt ?? this.#maybeAddedAt;
+    const step = decideJoinStep({ own: server.status(), incarnation, wanted, addedAt }, leader);
+    this.wasListed ||= step.type === 'done' || findMember(leader, server.id)?.incarnation === incarnation;
+    switch (step.type) {
+      case 'wait':
+        return step;
+      case 'request':
+        await this.#request(leader, step.suffrage);
+        return await this.#advance();
+      case 'done':
+        this.waitReason = undefined;
+        if (wanted !== undefined)
+          logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
+        return undefined;
+      default:
+        return autoJoin === undefined ? this.#leaveToOperator(step, leader) : step;
+    }
+  }
+
+  async #findLeader(): Promise<{ readonly type: 'leader'; readonly status: MembershipView } | Wait> {
+    const { server, autoJoin } = this.#context;
+    // A ready node has applied all that the leader has committed, so it need not ask.
+    const isReady = await server.ready({ timeoutMs: POLL_MS }).then(
+      () => true,
+      () => false,
+    );
+    const own = server.status();
+    if (isReady && own.lastApplied >= (this.#addedAt ?? 0)) return { type: 'leader', status: own };
+    if (autoJoin !== undefined) return await autoJoin.findLeader(listUrls(own));
+    using client = this.#connect(own);
+    const { url } = await client.leader({ signal: this.#stopController.signal });
+    return { type: 'leader', status: await client.status(url) };
+  }
+
+  async #request(leader: MembershipView, suffrage: JoinSuffrage): Promise<void> {
+    const { server, url, onAdded } = this.#context;
+    const members = planSetMember(getStableMembership(leader), { id: server.id, url }, suffrage);
+    const request = buildMembershipRequest(leader, members, /* isForced */ false);
+    using client = this.#connect(leader);
+    try {
+      const { index } = await client.changeConfiguration(request, { signal: this.#stopController.signal });
+      this.wasListed = true;
+      this.#addedAt = index;
+      if (suffrage === 'learner' && server.isRunning) await onAdded(index);
+    } catch (error) {
+      if (toRaftError(error).code === 'outcome-unknown') this.#maybeAddedAt ??= leader.configuration.index;
+      throw error;
+    }
+  }
+
+  #connect(view: MembershipView): RaftClient {
+    const { servers, identity, credentials } = this.#context;
+    return createLightClient({
+      servers: [...new Set([...servers, ...listUrls(view)])],
+      clusterId: identity.clusterId,
+      credentials,
+    });
+  }
+
+  #leaveToOperator(obstacle: Obstacle, { configuration }: MembershipView): Wait | Obstacle {
+    const { server, dataDir, servers, wanted, logger } = this.#context;
+    const rejoin = `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server ${servers.join(',')}`;
+    switch (obstacle.type) {
+      case 'removed': {
+        // A former member stops by itself after a while. Until then, `raft config add` can bring it back.
+        if (wanted === undefined || server.status().isMember)
+          return { type: 'wait', reason: 'it was removed from the cluster' };
+        throw createRemovalError(configuration.index, this.wasListed || this.#maybeAddedAt === undefined);
+      }
+      case 'outdated':
+        this.waitReason = `it cannot vote until it joins as a new member. Stop it, then: ${rejoin}`;
+        logger.warn(
+          `Node ${server.id} has lost data, or is an initial member that was started with --join, so ${this.waitReason}`,
+        );
+        return obstacle;
+      case 'replaced': {
+        const { id, url, isHeard } = obstacle.member;
+        if (isHeard !== true) throw createLostDataError(id, dataDir, rejoin);
+        this.#duplicateSinceMs ??= performance.now();
+        if (performance.now() - this.#duplicateSinceMs < DUPLICATE_NODE_WAIT_MS)
+          return { type: 'wait', reason: `the leader still hears from another node ${id}` };
+        throw new RaftError('already-running', `Another process is running as node ${id} at ${url}.`, {
+          suggestions: ['Start this node with an --id that is not in use, and an empty --data-dir.'],
+        });
+      }
+    }
+  }
+
+  #setWaitReason(reason: string, level: keyof Logger): void {
+    if (reason !== this.waitReason) this.#context.logger[level](`This node is not ready: ${reason}.`);
+    this.waitReason = reason;
+  }
+}
+
+/** Turns an error message into a reason to wait. */
+export function describeFailedAttempt(message: string): string {
+  return `it cannot join yet. ${message.replace(/\.$/, '')}`;
+}
+
+function listUrls({ members }: MembershipView): readonly string[] {
+  return members.flatMap(({ url }) => url ?? []);
+}
+
+function createRemovalError(index: number, isCertain: boolean): RaftError {
+  if (isCertain)
+    return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`);
+  return new RaftError(
+    'outcome-unknown',
+    `The outcome of the join is unknown, and this node is not in the configuration at index ${index}. It may have been removed.`,
+    { suggestions: ['raft config get   # lists the members', 'Restart the node to join again.'] },
+  );
+}
+
+/** Only the operator can decide what to do, because the disk may just not be mounted. */
+function createLostDataError(id: string, dataDir: string, rejoinCommand: string): RaftError {
+  return new RaftError(
+    'configuration',
+    `Node ${id} is already a member, but ${dataDir} does not have its data. Without its data, it must not vote.`,
+    {
+      suggestions: [
+        'Restore the data directory, if it was moved or not mounted.',
+        `Or copy everything from the other nodes: ${rejoinCommand}`,
+      ],
+    },
+  );
+}
