@@ -2,18 +2,20 @@ import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, type TestContext } from 'vitest';
+import { seeds } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from '../commands/runner.ts';
 
-const SCENARIO = fileURLToPath(new URL('../../support/pods/scenario.ts', import.meta.url));
+const PROGRAMS = fileURLToPath(new URL('../../support/pods', import.meta.url));
 
 /** All processes of the pid namespace die with its first one, and the mounts and links go with them. */
 const NAMESPACES = ['--user', '--map-root-user', '--net', '--mount-proc', '--pid', '--fork', '--kill-child'];
 
 const CHECK = 'ip link add type bridge && ip link add type veth && nsenter -V && unshare --uts hostname raft-0';
 
-it('the pods of the StatefulSet keep one cluster and all writes, and wait if two volumes are lost', async (test) => {
+/** Runs a program that starts pods, and returns the steps that have passed. */
+async function runPods(test: TestContext, program: string, ...args: readonly string[]): Promise<readonly string[]> {
   const { status, stderr, error } = spawnSync('unshare', [...NAMESPACES, 'sh', '-c', CHECK], { encoding: 'utf8' });
   if (status !== 0) test.skip(`namespaces are not permitted here: ${error?.message ?? stderr.trim()}`);
   const directory = temporaryDirectory();
@@ -27,12 +29,16 @@ it('the pods of the StatefulSet keep one cluster and all writes, and wait if two
     process.execPath,
     '--import',
     'tsx',
-    SCENARIO,
+    join(PROGRAMS, program),
     directory,
+    ...args,
   ]);
   onTestFinished(() => void scenario.child.kill('SIGKILL'));
+  return (await scenario).stdout.trim().split('\n');
+}
 
-  expect((await scenario).stdout.trim().split('\n')).toEqual([
+it('the pods of the StatefulSet keep one cluster and all writes, and wait if two volumes are lost', async (test) => {
+  expect(await runPods(test, 'scenario.ts')).toEqual([
     'first start',
     'up to five',
     'down to three',
@@ -43,5 +49,16 @@ it('the pods of the StatefulSet keep one cluster and all writes, and wait if two
     'one volume damaged',
     'pod 0 empty and cut off',
     'two volumes lost',
+  ]);
+});
+
+const SEEDS = seeds(30, 120).map(String);
+
+it('any pod can be stopped once all are ready, wherever a join was interrupted', {
+  timeout: 60_000 * (2 + SEEDS.length),
+}, async (test) => {
+  expect(await runPods(test, 'interrupted-joins.ts', ...SEEDS)).toEqual([
+    'first start',
+    ...SEEDS.map((seed) => `seed ${seed}`),
   ]);
 });

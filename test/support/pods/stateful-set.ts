@@ -95,7 +95,8 @@ export class StatefulSet {
   }
 
   #allocateHost(): number {
-    this.#lastHost += 1;
+    do this.#lastHost = this.#lastHost === 254 ? 2 : this.#lastHost + 1;
+    while ([...this.pods.values()].some(({ host }) => host === this.#lastHost));
     return this.#lastHost;
   }
 
@@ -130,6 +131,13 @@ export class StatefulSet {
   async loseVolume(ordinal: number): Promise<void> {
     await this.delete(ordinal, 'SIGKILL');
     rmSync(this.getVolume(ordinal), { recursive: true });
+  }
+
+  /** Kills the container, which restarts in the same pod. */
+  async crash(ordinal: number): Promise<void> {
+    const container = requirePresent(this.getPod(ordinal).container, 'a container');
+    process.kill(-requirePresent(container.pid, 'a process'), 'SIGKILL');
+    await once(container, 'close');
   }
 
   reconnect(ordinal: number): void {
