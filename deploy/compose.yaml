@@ -25,7 +25,7 @@ x-node: &node
       # This name resolves to all nodes.
       aliases: [raft]
   healthcheck:
-    # The image has no curl. Like /readyz, this is a linearizable read.
+    # The image has no curl. This is a linearizable read, which unlike /readyz also succeeds during a join.
     test: [CMD, raft, kv, list, healthcheck/, --limit, '1', --server, 'http://127.0.0.1:7600', --timeout, '2']
     interval: 10s
     timeout: 5s
