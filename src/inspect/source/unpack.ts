@@ -4,7 +4,7 @@
 
 import { createReadStream } from 'node:fs';
 import type { Readable } from 'node:stream';
-import { crc32, createGunzip } from 'node:zlib';
+import { constants, crc32, createGunzip } from 'node:zlib';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
@@ -33,6 +33,9 @@ export class DamagedArchiveError extends RaftError {
 
 const HEAD_BYTES = 512;
 
+/** How much of an archive's content is judged in memory. A header would not do: a log may begin with damage. */
+const SAMPLE_BYTES = 16 * 1024 * 1024;
+
 /** Enough for a compressed backup in an archive. An archive can be made to contain itself. */
 const LAYERS_MAX = 3;
 
@@ -57,14 +60,64 @@ const UNREAD_FORMATS: readonly (readonly [pattern: RegExp, description: string, 
  */
 export async function unpackFile(path: string, name: string, commands: readonly string[] = []): Promise<UnpackedFile> {
   const head = toLatin1(await readBytes(path, 0, HEAD_BYTES).catch(() => EMPTY_BYTES));
-  const unpackLayer = async (chunks: AsyncIterable<Uint8Array>, command: string) =>
-    unpackFile(await copyToTempFile(chunks, name), name, [...commands, command]);
+  const unpackLayer = async (chunks: AsyncGenerator<Buffer>, command: string) =>
+    unpackFile(await copyToTempFile(checkStart(chunks, name, commands.length + 1), name), name, [...commands, command]);
   if (commands.length < LAYERS_MAX && ZIP_PATTERN.test(head))
     return unpackLayer(unzip(path, name), commands.length === 0 ? 'unzip -p' : 'funzip');
   if (commands.length < LAYERS_MAX && GZIP_PATTERN.test(head) && !(await isHashicorpBackup(path, name)))
     return unpackLayer(gunzip(path, name), 'gzip -dc');
+  throwIfUnreadFormat(head, name);
+  return { path, commands };
+}
+
+/** Yields the content of an archive's `layer`, counted from 1, but only after its start has proved worth copying. */
+async function* checkStart(chunks: AsyncGenerator<Buffer>, name: string, layer: number): AsyncGenerator<Buffer> {
+  try {
+    const sample = await readSample(chunks);
+    // Short content is left to the readers, which can tell more about it.
+    if (sample.length >= SAMPLE_BYTES) await requireKnownContent(sample, name, layer);
+    yield sample;
+    yield* chunks;
+  } catch (error) {
+    throw toArchiveError(name, error);
+  } finally {
+    await chunks.return(undefined);
+  }
+}
+
+async function readSample(chunks: AsyncIterator<Buffer>): Promise<Buffer> {
+  const sample: Buffer[] = [];
+  for (let length = 0; length < SAMPLE_BYTES; ) {
+    const chunk = await chunks.next();
+    if (chunk.done === true) break;
+    sample.push(chunk.value);
+    length += chunk.value.length;
+  }
+  return Buffer.concat(sample);
+}
+
+async function requireKnownContent(sample: Buffer, name: string, layer: number): Promise<void> {
+  const head = toLatin1(sample.subarray(0, HEAD_BYTES));
+  // A zip file lists its content at its end, so it must be copied before that can be judged.
+  if (layer < LAYERS_MAX && ZIP_PATTERN.test(head)) return;
+  if (GZIP_PATTERN.test(head)) {
+    const stream = createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: SCAN_CHUNK_BYTES }).end(sample);
+    const content = await readSample(stream[Symbol.asyncIterator]()).finally(() => stream.destroy());
+    if (isHashicorpTar(content)) return;
+    if (layer < LAYERS_MAX) return await requireKnownContent(content, name, layer + 1);
+  }
+  throwIfUnreadFormat(head, name);
+  const { isLogOrState } = await import('./detect-content.ts');
+  if (await isLogOrState(sample)) return;
+  throw new DamagedArchiveError(
+    name,
+    'its content does not begin like a Raft log, a database or a backup. To check all of it, unpack it first',
+  );
+}
+
+function throwIfUnreadFormat(head: string, name: string): void {
   const [, description, command] = UNREAD_FORMATS.find(([pattern]) => pattern.test(head)) ?? [];
-  if (command === undefined) return { path, commands };
+  if (command === undefined) return;
   throw new RaftError('unsupported', `${name} is ${description}. raft cannot read it, so no data was checked.`, {
     suggestions: [command.replace('FILE', () => quoteShellArg(name))],
   });
@@ -93,9 +146,12 @@ export async function* gunzip(path: string, name: string, onRead?: (bytes: numbe
 }
 
 async function isHashicorpBackup(path: string, name: string): Promise<boolean> {
-  for await (const chunk of gunzip(path, name))
-    return HASHICORP_TAR_PATTERN.test(toLatin1(chunk.subarray(0, HEAD_BYTES)));
+  for await (const chunk of gunzip(path, name)) return isHashicorpTar(chunk);
   return false;
+}
+
+function isHashicorpTar(head: Uint8Array): boolean {
+  return HASHICORP_TAR_PATTERN.test(toLatin1(head.subarray(0, HEAD_BYTES)));
 }
 
 /** Streams the only file of a zip archive. */

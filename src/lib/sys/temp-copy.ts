@@ -1,10 +1,14 @@
-import { createWriteStream, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { createWriteStream, mkdirSync, mkdtempSync, openSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { RaftError } from '../errors.ts';
 import { createWriteError } from '../fs-errors.ts';
+import { formatBytes } from '../text/format.ts';
 import { findDescriptorPath } from './platform/descriptors.ts';
+
+/** A copy leaves this much space to other programs, or a quarter of what was free if that is less. */
+const RESERVED_BYTES_MAX = 2 ** 30;
 
 /** The directories to remove when this process exits. */
 const directories = new Set<string>();
@@ -24,11 +28,36 @@ export async function copyToTempFile(stream: AsyncIterable<Uint8Array>, name: st
     const descriptorPath = findDescriptorPath(fd);
     if (descriptorPath === undefined) removeAtExit(directory);
     else rmSync(directory, { recursive: true });
-    await pipeline(stream, createWriteStream('', { fd, autoClose: descriptorPath === undefined }));
+    await pipeline(
+      limitToFreeSpace(stream, name),
+      createWriteStream('', { fd, autoClose: descriptorPath === undefined }),
+    );
     return descriptorPath ?? path;
   } catch (cause) {
     throw cause instanceof RaftError ? cause : createWriteError(`a copy of ${name} in ${tmpdir()} ($TMPDIR)`, cause);
   }
+}
+
+/** Checks before each chunk, because a server may be writing to the same disk. */
+async function* limitToFreeSpace(stream: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Uint8Array, void> {
+  const reservedBytes = Math.min(RESERVED_BYTES_MAX, readFreeBytes() / 4);
+  let copiedBytes = 0;
+  for await (const chunk of stream) {
+    if (readFreeBytes() - chunk.length < reservedBytes)
+      throw new RaftError(
+        'disk-full',
+        `Not enough free space in ${tmpdir()} ($TMPDIR) for the content of ${name}. Stopped after ${formatBytes(copiedBytes)}, so that the disk does not fill up.`,
+        { suggestions: ['Set TMPDIR to a directory on a disk with more free space.'] },
+      );
+    copiedBytes += chunk.length;
+    yield chunk;
+  }
+}
+
+function readFreeBytes(): number {
+  const { blocks, bavail, bsize } = statfsSync(tmpdir());
+  // A file system without a size limit, such as ramfs, reports no blocks at all.
+  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
 }
 
 function removeAtExit(directory: string): void {

@@ -1,11 +1,14 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import fs, { readFileSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { checkStateFile, readStateFileKeys } from '../../../src/inspect/source/foreign/state-file.ts';
 import { unpackFile } from '../../../src/inspect/source/unpack.ts';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { entriesOf } from '../entries.ts';
 
 const read = (name: string) => readFileSync(fixturePath(name));
 const [ETCD, ZIP, NOMAD] = [read('etcd/backup.db'), read('etcd/backup.db.zip'), read('backups/nomad.snap')];
@@ -56,6 +59,55 @@ describe('unpacking', () => {
       code: 'unsupported',
       message: expect.stringContaining(`NAME is ${description}.`),
     });
+  });
+});
+
+describe('a large archive', () => {
+  const MIB = 2 ** 20;
+  const LOG = Buffer.from(
+    encodeFrames(
+      entriesOf([
+        [1, 'put a 1'],
+        [1, 'put b 2'],
+        [1, 'put c 3'],
+      ]),
+    ),
+  );
+  const PADDING: readonly Buffer[] = Array(20).fill(gzipSync(Buffer.alloc(MIB)));
+  const pack = (start: Uint8Array) => Buffer.concat([gzipSync(start), ...PADDING]);
+
+  function setFreeBytes(getBytes: () => number): void {
+    const stats = fs.statfsSync('.');
+    const spy = vi.spyOn(fs, 'statfsSync').mockImplementation(() => ({ ...stats, bsize: 1, bavail: getBytes() }));
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      spy.mockRestore();
+      syncBuiltinESMExports();
+    });
+  }
+
+  it.each([
+    ['text', 'damaged', () => pack(Buffer.from('text'))],
+    ['a large gzip of text', 'damaged', () => gzipSync(gzipSync(Buffer.alloc(17 * MIB, 'a'), { level: 0 }))],
+    ['tar', 'unsupported', () => pack(flipByte(gunzipSync(NOMAD), 0))],
+  ])('of %s is refused before it takes any disk space', async (_, code, create) => {
+    setFreeBytes(() => 0);
+    await expect(unpackFile(save(create()), 'NAME')).rejects.toMatchObject({ code });
+  });
+
+  it.each([
+    ['a database', ETCD],
+    ['a database without its meta pages', Buffer.from(ETCD).fill(0, 0, 8_192)],
+    ['a log whose first header is lost', Buffer.from(LOG).fill(0xff, 0, 24)],
+  ])('of %s is unpacked', async (_, start) => {
+    const { path } = await unpackFile(save(pack(start)), 'NAME');
+    expect(readFileSync(path).equals(gunzipSync(pack(start)))).toBe(true);
+  });
+
+  it('with a valid start stops short of the free space', async () => {
+    const shrinking = [100 * MIB, 100 * MIB];
+    setFreeBytes(() => shrinking.shift() ?? 20 * MIB);
+    await expect(unpackFile(save(pack(ETCD)), 'NAME')).rejects.toMatchObject({ code: 'disk-full' });
   });
 });
 
