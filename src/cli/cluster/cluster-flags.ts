@@ -51,7 +51,7 @@ const COMMAND_PATTERN = new RegExp(
 );
 
 /** Matches a suggested `raft tls renew` or `raft tls issue`, which need the directory of the certificate authority. */
-const TLS_COMMAND_PATTERN = /(?<=^ *)raft tls (renew|issue (?!--help).*?)(?=$| {3}#)/gm;
+const TLS_COMMAND_PATTERN = /\b(?<=^ *)raft tls (renew|issue (?!--help).*?)(?=$| {3}#)/gm;
 
 /** Picks the flags that select the cluster from a command's parsed flags. A node's `--join` counts as `--server`. */
 export function pickClusterFlags({ dir, server, join, tls }: Readonly<Record<string, unknown>>): ServerFlags {

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '../bytes.ts';
+import { concatBytes } from '../bytes.ts';
 
 const LINE_FEED = 0x0a;
 
@@ -16,18 +16,25 @@ export async function* readLineBatches(
   chunks: AsyncIterable<Uint8Array>,
   { bytesMax, createTooLongError }: LineLimit,
 ): AsyncGenerator<readonly Uint8Array[], void> {
-  let partialLine: Uint8Array = EMPTY_BYTES;
+  // The pieces of an unfinished line are joined once, at its end. Joining them for each chunk takes quadratic time.
+  let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
   let lineCount = 0;
   for await (const chunk of chunks) {
-    const bytes = partialLine.length === 0 ? chunk : concatBytes([partialLine, chunk]);
-    const end = bytes.lastIndexOf(LINE_FEED) + 1;
-    partialLine = bytes.subarray(end);
-    const lines = [...splitLines(bytes.subarray(0, end))];
-    lineCount += lines.length;
-    if (lines.length > 0) yield lines;
-    if (partialLine.length > bytesMax) throw createTooLongError(lineCount + 1);
+    const end = chunk.lastIndexOf(LINE_FEED) + 1;
+    if (end > 0) {
+      const finished = chunk.subarray(0, end);
+      const lines = [...splitLines(pendingBytes === 0 ? finished : concatBytes([...pending, finished]))];
+      pending = [];
+      pendingBytes = 0;
+      lineCount += lines.length;
+      yield lines;
+    }
+    pending.push(chunk.subarray(end));
+    pendingBytes += chunk.length - end;
+    if (pendingBytes > bytesMax) throw createTooLongError(lineCount + 1);
   }
-  if (partialLine.length > 0) yield [partialLine];
+  if (pendingBytes > 0) yield [concatBytes(pending)];
 }
 
 /** Yields the lines of `text`, without LF. */

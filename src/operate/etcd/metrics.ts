@@ -21,7 +21,7 @@ const USED_METRICS_PATTERN =
   /^(etcd_(cluster_version|debugging_mvcc_(compact|current)_revision|disk_wal_fsync_duration_seconds_bucket|mvcc_db_total_size_in(_use_in)?_bytes|network_(active_peers|peer_received_bytes_total|peer_round_trip_time_seconds_bucket)|server_(has_leader|heartbeat_send_failures_total|id|is_leader|is_learner|leader_changes_seen_total|proposals_(applied|committed|pending)(_total)?|quota_backend_bytes|version))|process_(cpu_seconds_total|resident_memory_bytes|start_time_seconds))[{ ]/;
 
 const SAMPLE_LINE_PATTERN = /^(\w+)(?:\{(.*)\})? (\S+)/;
-const LABEL_PATTERN = /(\w+)="((?:[^"\\]|\\.)*)"/g;
+const LABEL_PATTERN = /\b(\w+)="((?:[^"\\]|\\.)*)"/g;
 
 /** Parses the Prometheus text format. Returns undefined if the metrics are not etcd's. */
 export function parsePrometheusText(text: string): Metrics | undefined {

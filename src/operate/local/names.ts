@@ -24,8 +24,11 @@ export const NO_JOB = 'none';
 /** Begins the line that a removed node logs before it exits. */
 export const READD_ADVICE = 'To add it again:';
 
-/** Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. */
-export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
+/**
+ * Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. Without the
+ * word boundary, a run of spaces would take quadratic time.
+ */
+export const COMMAND_START_PATTERN = '\\b(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 
 const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
 

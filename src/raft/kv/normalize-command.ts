@@ -90,19 +90,19 @@ export const SAVE_AS_UTF8_SUGGESTION = 'Save it as UTF-8, or convert it: iconv -
 
 function normalizeWhitespace(text: string): string {
   // `trimStart` also removes a byte-order mark, which JavaScript treats as whitespace.
-  const trimmed = stripTrailingCrs(text.trimStart());
+  const trimmed = stripTrailing(text.trimStart(), '\r');
   const [opAndKey, op, key, separator] = /^(put|get|delete)[^\S\r\n]+(\S+)([^\S\r\n]?)/.exec(trimmed) ?? [];
   if (opAndKey === undefined) return trimmed;
   if (op !== 'put') return trimmed.trimEnd();
   const value = trimmed.slice(opAndKey.length);
   // A spreadsheet ends a row with a tab for each empty cell.
-  return `${op} ${key}${separator === '' ? '' : ' '}${separator === '\t' ? value.replace(/\t+$/, '') : value}`;
+  return `${op} ${key}${separator === '' ? '' : ' '}${separator === '\t' ? stripTrailing(value, '\t') : value}`;
 }
 
-/** Uses a loop, because a regular expression would be slow: it would try to match at every CR of a long value. */
-function stripTrailingCrs(text: string): string {
+/** Uses a loop, because a regular expression would be slow: it would try to match at every position of a long run. */
+function stripTrailing(text: string, character: string): string {
   let end = text.length;
-  while (text[end - 1] === '\r') end--;
+  while (text[end - 1] === character) end--;
   return text.slice(0, end);
 }
 

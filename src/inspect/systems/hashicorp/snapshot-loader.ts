@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { concatBytes } from '../../../lib/bytes.ts';
 import {
   decodeMsgpackWithLength,
   isMsgpackMap,
@@ -36,7 +36,8 @@ const NOMAD_ROW_TYPES: Readonly<Record<number, string>> = {
  */
 export class SnapshotLoader {
   readonly #replay: HashicorpReplay;
-  #pendingBytes: Uint8Array = EMPTY_BYTES;
+  #pending: Uint8Array[] = [];
+  #pendingBytes = 0;
   #neededBytes = 1;
   /** The row decoder for the snapshot's format; undefined until the format has been detected. */
   #decodeRow: ((bytes: Uint8Array) => RowOrNeededBytes) | undefined;
@@ -48,12 +49,17 @@ export class SnapshotLoader {
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
   get replay(): ForeignReplay | undefined {
-    const isFullyLoaded = this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
+    const isFullyLoaded = this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes === 0;
     return isFullyLoaded ? this.#replay : undefined;
   }
 
   feed(chunk: Uint8Array): void {
-    let unparsed = this.#pendingBytes.length === 0 ? chunk : concatBytes([this.#pendingBytes, chunk]);
+    if (this.#isDamaged) return;
+    this.#pending.push(chunk);
+    this.#pendingBytes += chunk.length;
+    // Wait for the rest of a long value, so that it is not copied for every chunk.
+    if (this.#pendingBytes < this.#neededBytes) return;
+    let unparsed = this.#pendingBytes === chunk.length ? chunk : concatBytes(this.#pending);
     while (unparsed.length >= this.#neededBytes && !this.#isDamaged) {
       const row = this.#decodeRow?.(unparsed) ?? this.#detectFormat(unparsed);
       if (typeof row === 'number') {
@@ -65,7 +71,8 @@ export class SnapshotLoader {
         this.#neededBytes = 1;
       }
     }
-    this.#pendingBytes = this.#isDamaged ? EMPTY_BYTES : unparsed;
+    this.#pending = [unparsed];
+    this.#pendingBytes = unparsed.length;
   }
 
   /** Selects `#decodeRow` from the start of the snapshot, and decodes the header or Vault's first row. */
