@@ -3,9 +3,11 @@ import { Command } from '@oclif/core/command';
 import { ExitError } from '@oclif/core/errors';
 import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
 import { OtherClusterError } from '../client/transport/other-cluster-error.ts';
+import { decodeUtf8 } from '../lib/bytes.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
+import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
 import { DEFAULT_CLUSTER_DIR, prefixWithNpxIfNeeded } from '../operate/local/names.ts';
 import {
   appendClusterFlags,
@@ -17,6 +19,7 @@ import {
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
+import { escapeMultilineIfTty, writeStderr } from './io/terminal.ts';
 import { addUsageSuggestions } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
@@ -31,6 +34,7 @@ const INTERRUPTED_MESSAGE =
  * - With `--json`, a failure is printed as `{"error":{"code","message","suggestions"}}` on standard output. The exit
  *   code does not change.
  * - Commands print their results instead of returning them, so that oclif does not drop falsy values and bigints.
+ * - On a terminal, control characters other than line feeds and tabs are replaced. A pipe gets the exact text.
  * - Suggested commands repeat the `--dir`, `--server` or `--join` that the user gave.
  * - If the reader closes standard output (`| head`), the command exits quietly, unless it calls
  *   `continueWithoutOutput`.
@@ -100,8 +104,8 @@ export abstract class BaseCommand extends Command {
     const failure = this.#rewriteFailureSuggestions(addUsageSuggestions(toFailure(explained), error, this.ctor));
     this.#failureExitCode = failure.exitCode;
     if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
-    else process.stderr.write(renderFailure(failure));
-    if (process.env.DEBUG !== undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
+    else writeStderr(renderFailure(failure));
+    if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(`${error.stack}\n`);
     throw new ExitError(failure.exitCode);
   }
 
@@ -165,7 +169,12 @@ export abstract class BaseCommand extends Command {
 
   /** Prints text, unless the user asked for JSON. */
   protected print(text: string): void {
-    if (!this.jsonEnabled()) this.#writeStdout(`${text}\n`);
+    if (!this.jsonEnabled()) this.printVerbatim(escapeMultilineIfTty(text));
+  }
+
+  /** Prints a line with colours. The caller must escape the text between them. */
+  protected printVerbatim(line: string): void {
+    this.#writeStdout(`${line}\n`);
   }
 
   /** Prints `document` with `--json`, and otherwise the result of `renderText`. */
@@ -180,6 +189,12 @@ export abstract class BaseCommand extends Command {
 
   /** Writes to standard output with backpressure, so that a long stream uses little memory. */
   protected async write(chunk: string | Uint8Array): Promise<void> {
+    if (!process.stdout.isTTY) return await this.writeVerbatim(chunk);
+    await this.writeVerbatim(escapeMultilineText(typeof chunk === 'string' ? chunk : decodeUtf8(chunk)));
+  }
+
+  /** Like `write`, for output that is already safe for a terminal and must not change, such as JSON or colours. */
+  protected async writeVerbatim(chunk: string | Uint8Array): Promise<void> {
     // If the reader closes the pipe instead of draining it, `#handleOutputError` takes over.
     if (!this.#writeStdout(chunk)) await once(process.stdout, 'drain').catch(() => {});
   }
@@ -191,17 +206,17 @@ export abstract class BaseCommand extends Command {
 
   /** Like `printJson`, but with backpressure, for a stream of documents. */
   protected async writeJson(value: unknown): Promise<void> {
-    await this.write(formatJsonLine(value));
+    await this.writeVerbatim(formatJsonLine(value));
   }
 
   /** Like `printResult`, but with backpressure, for a stream of results. */
   protected async writeResult(document: unknown, renderText: () => string): Promise<void> {
-    await this.write(this.jsonEnabled() ? formatJsonLine(document) : `${renderText()}\n`);
+    await (this.jsonEnabled() ? this.writeJson(document) : this.write(`${renderText()}\n`));
   }
 
   /** Prints a message, if there is one, on standard error. The `raft` commands in it are rewritten for pasting. */
   protected readonly note = (text: string | undefined): void => {
-    if (text !== undefined) process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
+    if (text !== undefined) writeStderr(`${this.rewriteSuggestedCommands(text)}\n`);
   };
 
   /** Makes the `raft` commands in `text` ready to paste: appends the cluster flags, and prefixes `npx` if needed. */

@@ -1,7 +1,6 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
-import { escapeMultilineIfTty } from './io/terminal.ts';
 
 /** The error of a failed command, as it is reported to the user. */
 export interface Failure {
@@ -57,10 +56,10 @@ export function toFailureJson(failure: Failure): unknown {
   return { error };
 }
 
-/** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
+/** Renders the failure for standard error. */
 export function renderFailure(failure: Failure): string {
   const suggestions = failure.suggestions.map((suggestion) => `  ${prefixWithNpxIfNeeded(suggestion)}\n`);
-  return escapeMultilineIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
+  return `Error: ${failure.message}\n${suggestions.join('')}`;
 }
 
 /** Returns the exit code of oclif's `ExitError`, or undefined for other errors. */

@@ -8,6 +8,7 @@ import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
 import { expandAlias } from './aliases.ts';
 import { saveUserEnvironment } from './environment.ts';
 import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
+import { writeStderr } from './io/terminal.ts';
 import { ROOT_HELP } from './root-help.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
@@ -56,8 +57,8 @@ function expandHelpAndVersion(args: readonly string[]): string[] {
 function reportFailure(error: unknown, args: readonly string[]): number {
   const failure = toFailure(error);
   if (args.includes('--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
-  else process.stderr.write(renderFailure(failure));
-  if (process.env.DEBUG !== undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
+  else writeStderr(renderFailure(failure));
+  if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(`${error.stack}\n`);
   return failure.exitCode;
 }
 

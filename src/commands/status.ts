@@ -4,7 +4,6 @@ import { etcdFlags, findAnyCluster, findInstalledEtcd } from '../cli/cluster/fin
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { optionalArgument } from '../cli/flags/arguments.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { hasLeftCluster } from '../operate/health/describe-overview.ts';
@@ -52,7 +51,7 @@ If all members are down, pass their data directories, or copies of them, to see 
       this.rewriteSuggestedCommands(text),
     );
     const text = this.rewriteSuggestedCommands(await formatStatusReport(overview, targetCluster));
-    this.printResult(overview, () => escapeMultilineIfTty(text));
+    this.printResult(overview, () => text);
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 

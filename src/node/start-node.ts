@@ -5,6 +5,7 @@ import { requirePresent } from '../lib/assert.ts';
 import { concatBytes } from '../lib/bytes.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
+import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import { getBuiltInType, type MachineType, toDefinedType } from '../raft/create-machine.ts';
 import type { MachineDefinition } from '../raft/defined/definition.ts';
@@ -151,7 +152,10 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
   return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop };
 }
 
-const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };
+const STDERR_LOGGER: Logger = {
+  info: () => {},
+  warn: (message) => process.emitWarning(escapeMultilineText(message), 'RaftWarning'),
+};
 
 /** Logs the failure. Exits the process, so that it does not outlive its node, unless the caller has read `stopped`. */
 function reportFailure({ code, message, suggestions }: RaftError, logger: Logger, wasStoppedRead: boolean): void {

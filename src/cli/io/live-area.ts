@@ -1,3 +1,5 @@
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+
 /** Standard error, or a substitute in a test. */
 export interface Terminal {
   readonly columns?: number;
@@ -19,7 +21,7 @@ export class LiveArea {
   show(lines: readonly string[]): void {
     // Some terminals report a width of 0.
     const width = (this.#terminal.columns || COLUMNS_DEFAULT) - 1;
-    const text = lines.map((line) => `${[...line].slice(0, width).join('')}\n`).join('');
+    const text = lines.map((line) => `${[...escapeControlCharacters(line)].slice(0, width).join('')}\n`).join('');
     this.#terminal.write(`${this.#buildEraseSequence()}${text}`);
     this.#shownLineCount = lines.length;
   }

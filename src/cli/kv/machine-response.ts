@@ -7,7 +7,6 @@ import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { isDefinedName, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
-import { escapeMultilineIfTty } from '../io/terminal.ts';
 
 /** Throws `machine-error` if the response is an error. */
 export function throwIfRejected(client: RaftClient, response: Uint8Array, kind: 'command' | 'query'): void {
@@ -23,13 +22,11 @@ export function toResponseJson(client: RaftClient, response: Uint8Array): object
   return { response: tryDecodeUtf8(response) ?? null, responseBase64, result: findResult(client, response) };
 }
 
-/** A terminal gets escaped text, or hex for binary data. A pipe gets a line of text, or binary data unchanged. */
+/** A terminal gets text, or hex for binary data. A pipe gets a line of text, or binary data unchanged. */
 export function formatResponse(client: RaftClient, response: Uint8Array): string | Uint8Array {
   const result = findResult(client, response);
   const text = result === undefined ? tryDecodeUtf8(response) : JSON.stringify(result);
-  const output = process.stdout.isTTY
-    ? escapeMultilineIfTty(text ?? `0x${Buffer.from(response).toString('hex')}`)
-    : text;
+  const output = process.stdout.isTTY ? (text ?? `0x${Buffer.from(response).toString('hex')}`) : text;
   if (output === undefined) return response;
   return output.endsWith('\n') ? output : `${output}\n`;
 }

@@ -10,7 +10,6 @@ import {
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
@@ -73,7 +72,7 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
   ];
   const formattedFlags = flagValues
     .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
+    .map(([name, value]) => `--${name} ${quoteShellArg(String(value))}`);
   if (formattedFlags.length === 0) return undefined;
   return { flagsText: formattedFlags.join(' '), hasIndexRange: from !== undefined || to !== undefined };
 }

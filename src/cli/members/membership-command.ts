@@ -24,7 +24,6 @@ import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
-import { escapeMultilineIfTty } from '../io/terminal.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
 
 /** The flags of the `raft config` commands that change members. */
@@ -112,10 +111,10 @@ export abstract class MembershipCommand extends BaseCommand {
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = computeChangePhases(members, view);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      return this.printResult(json, () => escapeMultilineIfTty(renderDryRun({ ...change, view }, needed, alive)));
+      return this.printResult(json, () => renderDryRun({ ...change, view }, needed, alive));
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
-    this.printResult(json, () => escapeMultilineIfTty(describeResult({ ...change, view })));
+    this.printResult(json, () => describeResult({ ...change, view }));
   }
 }
 

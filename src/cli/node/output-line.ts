@@ -7,7 +7,7 @@ const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 /** Prefixes a line of a node's output with the node's name. On a terminal, names are coloured and times are local. */
 export function formatOutputLine(nodeName: string, text: string, nameWidth = nodeName.length): string {
   const { stdout } = process;
-  const paddedName = nodeName.padEnd(nameWidth);
+  const paddedName = escapeControlCharacters(nodeName).padEnd(nameWidth);
   if (!stdout.isTTY) return `${paddedName} | ${text}`;
   const nodeNumber = Number(/\d+$/.exec(nodeName)?.[0] ?? 0);
   const colour = COLOURS[nodeNumber % COLOURS.length] ?? 'cyan';

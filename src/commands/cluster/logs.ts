@@ -45,7 +45,8 @@ export class ClusterLogs extends BaseCommand {
     const nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const printLine = async (outputLine: OutputLine) => {
       const text = await nodeNames.replaceIds(outputLine.line);
-      await this.writeResult({ ...outputLine, text }, () => formatOutputLine(outputLine.node, text, nameWidth));
+      if (this.jsonEnabled()) await this.writeJson({ ...outputLine, text });
+      else await this.writeVerbatim(`${formatOutputLine(outputLine.node, text, nameWidth)}\n`);
     };
     const recentLines: OutputLine[] = [];
     for (const node of nodes) {

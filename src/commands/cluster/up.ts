@@ -190,7 +190,8 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       stopSignal: this.#stopController.signal,
       onLine: async (line) => {
         const text = await nodeNames.replaceIds(line.line);
-        this.printResult(line, () => formatOutputLine(line.node, text));
+        if (this.jsonEnabled()) this.printJson(line);
+        else this.printVerbatim(formatOutputLine(line.node, text));
       },
       onExit: (node, exit) => void this.#reportExit(cluster, node, exit),
     });

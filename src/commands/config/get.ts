@@ -1,7 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
@@ -34,7 +33,7 @@ code is 69.`;
       throw clusterView.rejectionError ?? new RaftError('unreachable', message, { suggestions });
     }
     const report = buildConfigReport(clusterView, clusterView.membersSource);
-    this.printResult(report, () => escapeMultilineIfTty(renderConfigReport(report, clusterView)));
+    this.printResult(report, () => renderConfigReport(report, clusterView));
     if (report.leader === null) this.exit(getExitCode('no-leader'));
   }
 }

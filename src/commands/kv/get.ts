@@ -2,7 +2,6 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
@@ -35,7 +34,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const value = requireStringField(response, 'value');
     if (this.jsonEnabled())
       this.printJson({ key, value, index: requireNumberField(response, 'index'), lease: getField(response, 'lease') });
-    else if (process.stdout.isTTY) this.print(escapeMultilineIfTty(value));
+    else if (process.stdout.isTTY) this.print(value);
     else await this.write(value);
   }
 }

@@ -50,7 +50,7 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
       const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
       let printedCount = 0;
       for await (const changes of batches) {
-        await this.write(changes.map((change) => this.#formatEvent(change)).join(''));
+        await this.writeVerbatim(changes.map((change) => this.#formatEvent(change)).join(''));
         printedCount += changes.length;
         if (changeLimit !== undefined && printedCount >= changeLimit) break;
       }

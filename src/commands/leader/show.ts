@@ -1,7 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class LeaderShow extends BaseCommand {
   static override summary = 'Show which node is the leader.';
@@ -15,8 +14,6 @@ export class LeaderShow extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(LeaderShow);
     const { id, name, url, term } = await withClient(flags, (client) => client.leader());
-    this.printResult({ id, name, url, term }, () =>
-      escapeMultilineIfTty(`${name || id} is the leader in term ${term} at ${url}`),
-    );
+    this.printResult({ id, name, url, term }, () => `${name || id} is the leader in term ${term} at ${url}`);
   }
 }

@@ -2,7 +2,6 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 export class LeaderTransfer extends BaseCommand {
@@ -23,8 +22,6 @@ the leader does not change and the exit code is 69.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderTransfer);
     const { id, name, url, term } = await transferLeadership(await findCluster(flags), args.node, flags.timeout);
-    this.printResult({ id, name, url, term }, () =>
-      escapeMultilineIfTty(`${name || id} is the leader in term ${term} at ${url}`),
-    );
+    this.printResult({ id, name, url, term }, () => `${name || id} is the leader in term ${term} at ${url}`);
   }
 }

@@ -1,7 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
@@ -24,6 +23,6 @@ read the data. The exit code is 78 if there are features to enable and a member 
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
       : 'Nothing to finish: all features of this version are enabled.';
-    this.printResult({ level, isRaised }, () => escapeMultilineIfTty(text));
+    this.printResult({ level, isRaised }, () => text);
   }
 }

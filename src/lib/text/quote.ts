@@ -1,8 +1,17 @@
+import { encodeUtf8 } from '../bytes.ts';
 import { tryParseJson } from '../json.ts';
+import { CONTROL_CHARACTERS } from './terminal-escape.ts';
 
 /** Quotes `text`, if needed, as one argument of a shell command that the user can paste. */
 export function quoteShellArg(text: string): string {
-  return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  if (/^[\w./:@%+=,-]+$/.test(text)) return text;
+  return `'${text.replaceAll("'", "'\\''").replaceAll(CONTROL_CHARACTERS, (each) => `'${quoteAsOctal(each)}'`)}'`;
+}
+
+/** Spells out a character as `ls` does, such as `$'\033'`. Unlike `\u`, bytes mean the same in every locale. */
+function quoteAsOctal(character: string): string {
+  const escapes = Array.from(encodeUtf8(character), (byte) => `\\${byte.toString(8).padStart(3, '0')}`);
+  return `$'${escapes.join('')}'`;
 }
 
 /** Returns a placeholder for an unknown value in a suggested command. The shell refuses the command until it is set. */

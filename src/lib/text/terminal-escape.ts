@@ -1,6 +1,9 @@
-/** Replaces with a dot each character that could move the cursor, change colours or reverse the writing direction. */
+/** Matches each character that could move the cursor, change colours or reverse the writing direction. */
+export const CONTROL_CHARACTERS: RegExp = /[\p{C}\p{Zl}\p{Zp}]/gu;
+
+/** Replaces each control character with a dot. */
 export function escapeControlCharacters(text: string): string {
-  if (!text.includes('\u200D')) return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '.');
+  if (!text.includes('\u200D')) return text.replaceAll(CONTROL_CHARACTERS, '.');
   // A zero-width joiner between two pictographs makes them one emoji, and stays. This pattern is slower to compile.
   return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}](?<!\p{ExtPict}(?:\p{EMod}|\uFE0F)?\u200D(?=\p{ExtPict}))/gu, '.');
 }

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** Wraps a file system error as `disk-full`, `not-permitted`, `damaged` or `disk-failed`. */
 export function createDiskError(operation: string, path: string, cause: unknown): RaftError {
@@ -9,7 +10,7 @@ export function createDiskError(operation: string, path: string, cause: unknown)
     return new RaftError('disk-full', `Cannot ${operation} ${path}: no space left (${reason}).`, {
       cause,
       suggestions: [
-        `Free up space on the file system (df -h '${dirname(path)}'), or raise the quota or file size limit (ulimit -f).`,
+        `Free up space on the file system (df -h ${quoteShellArg(dirname(path))}), or raise the quota or file size limit (ulimit -f).`,
         'Then start the node again. No acknowledged write is lost.',
       ],
     });
@@ -18,7 +19,7 @@ export function createDiskError(operation: string, path: string, cause: unknown)
     return new RaftError('not-permitted', `Cannot ${operation} ${path}: ${reason}.`, {
       cause,
       suggestions: [
-        `ls -ld '${dirname(path)}' '${path}'   # shows the user to run this command as`,
+        `ls -ld ${quoteShellArg(dirname(path))} ${quoteShellArg(path)}   # shows the user to run this command as`,
         'Or give this user permission to read and write these files.',
       ],
     });

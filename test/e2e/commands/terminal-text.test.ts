@@ -1,6 +1,8 @@
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
@@ -76,6 +78,38 @@ describe('on a terminal', () => {
 
     expect(await onTerminal(...args)).not.toMatch(/(?![\n\t])\p{Cc}/u);
     expect((await raft(args)).stdout).toContain('\u009b1A');
+  });
+
+  it.each(['verify', 'stats', 'repair', 'export'])('log %s shows no control character of a path', async (command) => {
+    const log = join(directory.path, 'a\u0007\u009b\u007f.log');
+    writeFileSync(
+      log,
+      encodeFrames(
+        entriesOf([
+          [1, 'put a 1'],
+          [1, 'put b 2'],
+          [1, 'put c 3'],
+        ]),
+      ).fill(1, 56, 58),
+    );
+    const shown = await onTerminal('log', command, log);
+
+    expect(shown).toContain('.log');
+    for (const character of '\u0007\u009b\u007f') expect(shown).not.toContain(character);
+  });
+
+  it('JSON keeps its exact values', async () => {
+    const command = `${VALUE}\u200c`;
+
+    expect(JSON.parse(await onTerminal('command', command, '--json', '--server', echo.url)).response).toBe(command);
+  });
+
+  it('a quoted argument has no control characters, and can be pasted', () => {
+    const text = `${VALUE}'\\!\u202e\u007f7\n`;
+    const quoted = quoteShellArg(text);
+
+    expect(quoted).toMatch(/^[ -~]+$/);
+    expect(execFileSync('bash', ['-c', `printf %s ${quoted}`], { encoding: 'utf8' })).toBe(text);
   });
 
   it('the name of a node has no control characters', async () => {
