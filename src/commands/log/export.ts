@@ -5,7 +5,6 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
@@ -51,6 +50,9 @@ pass a data directory or --committed.`;
       helpValue: 'FILE',
     }),
     committed: createIndexFlag('With --format original, treat entries up to this index as committed.'),
+    'escape-formulas': Flags.boolean({
+      description: 'With --format csv, put an apostrophe before each cell that a spreadsheet would run as a formula.',
+    }),
     ...maskFlag,
     ...selectionFlags,
     ...dirFlags,
@@ -59,7 +61,7 @@ pass a data directory or --committed.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
     const log = await chooseLog(args.log, { command: 'raft log export', flags, note: this.note });
-    const { format, committed: committedIndex } = flags;
+    const { format, committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
       throw createUsageError(
@@ -67,6 +69,7 @@ pass a data directory or --committed.`;
       );
     if (format !== 'original' && committedIndex !== undefined)
       throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
+    if (format !== 'csv' && escapesFormulas) throw createUsageError('--escape-formulas needs --format csv.');
     if (outputPath === undefined && (format === 'original' || format === 'parquet'))
       requireRedirectedOutput(
         `--format ${format}`,
@@ -79,12 +82,12 @@ pass a data directory or --committed.`;
     );
     const selection = await resolveSelection(location, flags, this.note);
     const masker = this.createMasker(flags, /* isForPrograms */ true);
-    const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
+    const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
         outputPath === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
-      const options = { writerStatus, selection, progress, secrets: masker };
+      const options = { writerStatus, selection, progress, secrets: masker, escapesFormulas };
       if (format === 'original') {
         const commitIndex = await resolveCommitIndex(location, committedIndex);
         await this.#writeOutput(exportPeterbourgonLog(location, commitIndex, counters, progress), outputPath);
@@ -98,14 +101,17 @@ pass a data directory or --committed.`;
 
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
     if (path !== undefined) return await writeNewFile(path, chunks);
-    // Escape text, which may contain control characters from the log. Binary formats never go to a terminal.
-    for await (const chunk of chunks) await this.write(typeof chunk === 'string' ? escapeMultilineIfTty(chunk) : chunk);
+    for await (const chunk of chunks) await this.write(chunk);
   }
 
-  #reportCounts({ path }: LogLocation, { problems, nonCommands }: ExportCounters): void {
+  #reportCounts({ path }: LogLocation, { problems, nonCommands, formulas }: ExportCounters): void {
     if (problems > 0)
       this.note(
         `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
+      );
+    if (formulas > 0)
+      this.note(
+        `Warning: a spreadsheet would run ${pluralize(formulas, 'cell as a formula', 'cells as formulas')}. To prevent that, add --escape-formulas.`,
       );
     if (nonCommands > 0)
       this.note(

@@ -16,11 +16,22 @@ export interface ExportCounters {
   problems: number;
   /** Counted only by `exportPeterbourgonLog`: entries such as no-ops, which that library would apply as commands. */
   nonCommands: number;
+  /** The number of CSV cells that were written unchanged, although a spreadsheet would run them as formulas. */
+  formulas: number;
+}
+
+interface TextExportOptions extends OutputRowOptions {
+  /** Whether to put an apostrophe before each formula in CSV, so that a spreadsheet reads it as text. */
+  readonly escapesFormulas?: boolean;
 }
 
 type TextRow = Readonly<Record<keyof ExportRow, string | number | null>>;
 
 const CHUNK_CHARACTERS = 64 * 1024;
+
+/** Matches the start of a formula. A spreadsheet may drop the white space before it. */
+const FORMULA_PATTERN = /^(?:[\t\r]|\s*[=+@-])/;
+const NEGATIVE_NUMBER_PATTERN = /^ *-(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 
 /** Yields the entries of a log as table rows. Damage is skipped and counted. */
 export async function* exportRows(
@@ -45,12 +56,12 @@ export async function* exportAsText(
   location: LogLocation,
   format: 'ndjson' | 'csv',
   counters: ExportCounters,
-  options: OutputRowOptions = {},
+  options: TextExportOptions = {},
 ): AsyncGenerator<string, void> {
   let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
   for await (const row of exportRows(location, counters, options)) {
     const fields = toTextRow(row);
-    chunk += format === 'csv' ? formatCsvLine(fields) : `${JSON.stringify(fields)}\n`;
+    chunk += format === 'csv' ? formatCsvLine(fields, counters, options) : `${JSON.stringify(fields)}\n`;
     if (chunk.length < CHUNK_CHARACTERS) continue;
     yield chunk;
     chunk = '';
@@ -99,8 +110,19 @@ function toTextRow(row: ExportRow): TextRow {
 }
 
 /** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */
-function formatCsvLine(fields: TextRow): string {
-  return `${EXPORT_COLUMNS.map((column) => formatCsvField(fields[column])).join(',')}\n`;
+function formatCsvLine(fields: TextRow, counters: ExportCounters, { escapesFormulas }: TextExportOptions): string {
+  const cells = EXPORT_COLUMNS.map((column) => {
+    const value = fields[column];
+    if (typeof value !== 'string' || !isFormula(value)) return value;
+    if (escapesFormulas) return `'${value}`;
+    counters.formulas++;
+    return value;
+  });
+  return `${cells.map(formatCsvField).join(',')}\n`;
+}
+
+function isFormula(text: string): boolean {
+  return FORMULA_PATTERN.test(text) && !NEGATIVE_NUMBER_PATTERN.test(text);
 }
 
 function formatCsvField(value: string | number | null): string {

@@ -279,3 +279,28 @@ describe('raft log blame', () => {
 function isDamage(row: unknown): boolean {
   return typeof row === 'object' && row !== null && 'problem' in row;
 }
+
+it('a CSV export warns once about formulas, and escapes them only on request', async () => {
+  const log = join(temporaryDirectory(), 'kv.log');
+  const [formulas, others] = [
+    ['=1+1', '+A1', '@A1', '-1+2'],
+    ['-5', '-1.5e-3', 'a=b'],
+  ];
+  await writeFile(
+    log,
+    encodeFrames(entriesOf([...formulas, ...others].map((value) => [1, `put k ${value}`] as const))),
+  );
+  const exportValues = async (...flags: string[]) => {
+    const { stdout, stderr } = await raft(['log', 'export', log, '--format', 'csv', ...flags]);
+    return { values: stdout.match(/(?<=,put,k,)[^,]+/g), stderr };
+  };
+
+  expect(await exportValues()).toEqual({
+    values: [...formulas, ...others],
+    stderr: expect.stringMatching(/^Warning: .* 4 cells .* --escape-formulas\.\n$/),
+  });
+  expect(await exportValues('--escape-formulas')).toEqual({
+    values: [...formulas.map((value) => `'${value}`), ...others],
+    stderr: '',
+  });
+});
