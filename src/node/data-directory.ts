@@ -47,9 +47,9 @@ export interface DataDirectoryOptions {
 }
 
 /** Creates the directory if it is missing. Errors: `not-permitted`, `cannot-create`. */
-export async function openDataDisk(directory: string): Promise<NodeDisk> {
+export async function openDataDisk(directory: string, modesFrom?: string): Promise<NodeDisk> {
   try {
-    return await NodeDisk.create(directory);
+    return await NodeDisk.create(directory, modesFrom);
   } catch (error) {
     const { code, message } = toRaftError(error);
     throw new RaftError(

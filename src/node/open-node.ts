@@ -19,6 +19,7 @@ import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import type { Server } from '../raft/server.ts';
 import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
 import type { Disk } from '../raft/storage/disk.ts';
+import { STARTUP_FILE } from '../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
@@ -30,7 +31,7 @@ import { ClusterJoin, type JoinContext } from './join/join-cluster.ts';
 import { readAddedAt, removeJoinMark, saveJoinMark } from './join/join-mark.ts';
 import { loadNodeTls } from './node-tls.ts';
 import { upgradeScheme } from './own-address.ts';
-import { readStartupSettings, STARTUP_FILE, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
+import { readStartupSettings, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'>, Pick<NodeReport, 'healed'> {

@@ -1,15 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
+import { isPermissionError } from '../lib/fs-errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { computeJsonChecksum, encodeJsonFile } from '../logfmt/json-file.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
+import { createDiskError } from '../raft/storage/disk-error.ts';
+import { STARTUP_FILE } from '../raft/storage/layout.ts';
 import { replaceFile } from '../raft/storage/small-file.ts';
 import type { JoinOptions } from './join/decide-step.ts';
 import type { NodeTlsSettings } from './node-tls.ts';
-
-export const STARTUP_FILE = 'startup.json';
 
 /** The settings of a node's last start, saved in its data directory so that a restart needs no flags. */
 export interface StartupSettings {
@@ -31,10 +32,13 @@ export interface StartupSettings {
   readonly heartbeatMs: number;
 }
 
-/** Returns undefined if the file is missing or unreadable. Throws `configuration` if it is damaged. */
+/** Returns undefined if the file is missing or unreadable. Errors: `not-permitted`; `configuration` if damaged. */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);
-  const text = await readFile(path, 'utf8').catch(() => undefined);
+  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
+    // Another user's private directory must not look like that of a new node.
+    if (isPermissionError(cause)) throw createDiskError('read', path, cause);
+  });
   if (text === undefined) return undefined;
   try {
     const { checksum, ...startup }: StartupSettings & { readonly checksum?: unknown } = JSON.parse(text);

@@ -88,7 +88,7 @@ async function writeReport(path: string, lines: readonly object[], backup: strin
   // Millions of lines are too long for one string.
   const chunks: string[] = [];
   for (const [i, line] of lines.entries()) chunks.push((i % 1024 === 0 ? '' : chunks.pop()) + formatJsonLine(line));
-  await writeFileAtomic(path, chunks, { mode: 0o600 }).catch((cause: unknown) => {
+  await writeFileAtomic(path, chunks).catch((cause: unknown) => {
     throw createWriteError(path, cause);
   });
   process.off('exit', removeBackup);

@@ -119,7 +119,7 @@ cluster is modified.`;
 /** Writes all files or none, so that the command can be repeated. */
 async function writeFiles({ files }: UndeletePlan): Promise<void> {
   for (const [i, { path, chunks }] of files.entries())
-    await writeFileAtomic(path, chunks, { mode: 0o600 }).catch(async (cause: unknown) => {
+    await writeFileAtomic(path, chunks).catch(async (cause: unknown) => {
       for (const written of files.slice(0, i)) await rm(written.path);
       throw createWriteError(path, cause);
     });

@@ -194,7 +194,7 @@ async function writeBackup(path: string, buckets: ReadonlyMap<string, Iterable<B
       await file.close();
     }
   };
-  await writeFileAtomic(path, joinPages(), { mode: 0o600, beforeRename: finish }).catch((cause: unknown) => {
+  await writeFileAtomic(path, joinPages(), { beforeRename: finish }).catch((cause: unknown) => {
     throw cause instanceof RaftError ? cause : createWriteError(path, cause);
   });
 }

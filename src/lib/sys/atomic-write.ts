@@ -3,12 +3,13 @@ import { rmSync, type Stats } from 'node:fs';
 import { link, lstat, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getSystemErrorCode } from '../fs-errors.ts';
-import { inheritDirectoryOwner, trySetOwner } from './owner.ts';
+import { inheritDirectoryOwner, PRIVATE_FILE_MODE, trySetOwner } from './owner.ts';
 import { fsyncDirectory, renameWhenFree } from './platform/files.ts';
 
 export interface AtomicWriteOptions {
   /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
   readonly overwrite?: boolean;
+  /** Also applies to a replaced file. By default, a new file is private to its owner. */
   readonly mode?: number;
   /** Called with the temporary path once the file is complete and fsynced. If it throws, the file is discarded. */
   readonly beforeRename?: (temporaryPath: string) => Promise<unknown>;
@@ -49,7 +50,7 @@ async function writeAndSync(
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
   { existing, mode }: { readonly existing: Stats | undefined; readonly mode: number | undefined },
 ): Promise<void> {
-  const file = await open(path, 'wx', mode ?? (existing === undefined ? undefined : 0o600));
+  const file = await open(path, 'wx', mode ?? PRIVATE_FILE_MODE);
   try {
     await (existing === undefined ? inheritDirectoryOwner(file, path) : trySetOwner(file, existing));
     // Set the mode after the owner, because `chown` can clear mode bits.

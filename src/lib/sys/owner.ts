@@ -1,9 +1,14 @@
-// Keeps file ownership right when root runs a command in a directory that belongs to a service user.
+// Who may use a new file: by default only its owner, who is the service user if root works in that user's directory.
 
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getSystemErrorCode } from '../fs-errors.ts';
+
+export const PRIVATE_FILE_MODE = 0o600;
+const PRIVATE_DIRECTORY_MODE = 0o700;
+/** Leaves the decision to the umask. */
+export const PUBLIC_DIRECTORY_MODE = 0o777;
 
 export type Owner = Pick<Stats, 'uid' | 'gid'>;
 
@@ -26,9 +31,9 @@ export async function needsOwnerChange(directory: string): Promise<boolean> {
 }
 
 /** As root, creates an empty file with its directory's owner. Leaves any `open` error to the caller's own `open`. */
-export async function precreateFileIfRoot(path: string): Promise<void> {
+export async function precreateFileIfRoot(path: string, mode?: number): Promise<void> {
   if (process.geteuid?.() !== 0) return;
-  const file = await open(path, 'wx').catch(() => undefined);
+  const file = await open(path, 'wx', mode).catch(() => undefined);
   if (file === undefined) return;
   try {
     await inheritDirectoryOwner(file, path);
@@ -38,8 +43,8 @@ export async function precreateFileIfRoot(path: string): Promise<void> {
 }
 
 /** Creates a directory like `mkdir`. If running as root, gives it the owner of its parent. */
-export async function makeDirectory(path: string): Promise<void> {
-  await mkdir(path);
+async function makeDirectory(path: string, mode: number): Promise<void> {
+  await mkdir(path, mode);
   if (process.geteuid?.() !== 0) return;
   // Change the owner through a descriptor. With a path, the user who owns the parent directory could first replace
   // the new directory with a link to another file.
@@ -56,16 +61,20 @@ export async function makeDirectory(path: string): Promise<void> {
  * existed. Avoids Node's recursive `mkdir`, which never returns if the kernel reports ENOENT although the parent
  * exists, as on a virtual file system.
  */
-export async function makeDirectories(path: string): Promise<string | undefined> {
+export async function makeDirectories(
+  path: string,
+  mode: number = PRIVATE_DIRECTORY_MODE,
+): Promise<string | undefined> {
   try {
-    await makeDirectory(path);
+    await makeDirectory(path, mode);
     return path;
   } catch (error) {
     const code = getSystemErrorCode(error);
     if (code === 'EEXIST' && (await stat(path)).isDirectory()) return undefined;
     if (code !== 'ENOENT' || dirname(path) === path) throw error;
   }
-  const topmostCreated = await makeDirectories(dirname(path));
-  await makeDirectory(path);
+  // As with `mkdir -p -m`, the mode does not apply to parents: other users may get directories of their own in them.
+  const topmostCreated = await makeDirectories(dirname(path), PUBLIC_DIRECTORY_MODE);
+  await makeDirectory(path, mode);
   return topmostCreated ?? path;
 }

@@ -5,7 +5,7 @@ import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
-import { makeDirectories } from '../../lib/sys/owner.ts';
+import { makeDirectories, PUBLIC_DIRECTORY_MODE } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
@@ -49,7 +49,8 @@ export class CertificateAuthority {
 
   /** Throws `cannot-create` if `directory` already contains a CA. */
   static async create(directory: string): Promise<CertificateAuthority> {
-    await makeDirectories(directory).catch((cause: unknown) => {
+    // Other users need `ca.crt`.
+    await makeDirectories(directory, PUBLIC_DIRECTORY_MODE).catch((cause: unknown) => {
       throw createWriteError(directory, cause);
     });
     if (existsSync(join(directory, KEY_FILE)))

@@ -6,9 +6,8 @@ import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
-import { LOCK_FILE, LOG_DIRECTORY } from '../../raft/storage/layout.ts';
+import { LOCK_FILE, LOG_DIRECTORY, STARTUP_FILE } from '../../raft/storage/layout.ts';
 import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
-import { STARTUP_FILE } from '../startup-settings.ts';
 import { TOKEN_BYTES } from './decide.ts';
 
 /** An empty file means that the token has been used. */

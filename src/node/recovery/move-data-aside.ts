@@ -1,13 +1,19 @@
 import { readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { makeDirectory } from '../../lib/sys/owner.ts';
+import { basename, join } from 'node:path';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
-import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE, OLD_DATA_PREFIX, SNAPSHOT_DIRECTORY } from '../../raft/storage/layout.ts';
+import {
+  LOCK_FILE,
+  LOG_DIRECTORY,
+  NODE_FILE,
+  OLD_DATA_PREFIX,
+  SNAPSHOT_DIRECTORY,
+  STARTUP_FILE,
+} from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { openDataDisk } from '../data-directory.ts';
 import { JOINING_FILE } from '../join/join-mark.ts';
-import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
+import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
   /** New startup settings to save in place of the existing ones. */
@@ -34,7 +40,7 @@ export async function moveDataAside(
     await beforeMoving?.();
     const names = await readdir(directory);
     const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${(listOldDataNumbers(names)[0] ?? 0) + 1}`);
-    await makeDirectory(oldDataDir);
+    await disk.mkdir(basename(oldDataDir));
     const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
     // Move `node.json` first and the log last. A crash then leaves a log without `node.json`, which counts as damage.
     for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))

@@ -196,7 +196,7 @@ async function writeBackupFile(
   options?: AtomicWriteOptions,
 ): Promise<void> {
   try {
-    await writeFileAtomic(path, chunks, { ...options, mode: 0o600 });
+    await writeFileAtomic(path, chunks, options);
   } catch (error) {
     if (error instanceof RaftError) throw error;
     // Another backup process wrote this file first. Files with the same name have the same entries.

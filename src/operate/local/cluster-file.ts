@@ -10,6 +10,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
@@ -43,9 +44,9 @@ export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
  */
 export async function readCluster(directory: string): Promise<Cluster | undefined> {
   const dir = resolve(directory);
-  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(throwUnlessMissing);
+  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch((error) => throwUnlessMissing(error, dir));
   if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
-  const names = await readdir(dir).catch(throwUnlessMissing);
+  const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
   const unrelatedFile = names?.find((name) => !TEMPORARY_FILE_PATTERN.test(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
@@ -153,11 +154,14 @@ function buildCluster(dir: string, { machine, machineFile, ports, tls = false }:
   return { dir, clusterId: randomUUID(), machine, machineFile, initialPeers, nodes, removed: [] };
 }
 
-function throwUnlessMissing(error: unknown): undefined {
+function throwUnlessMissing(error: unknown, dir: string): undefined {
   if (getSystemErrorCode(error) === 'ENOENT') return undefined;
   const code = isPermissionError(error) ? 'not-permitted' : 'configuration';
   throw new RaftError(code, `Could not read the cluster directory: ${describeSystemError(error)}.`, {
-    suggestions: ['Choose another directory: --dir DIR'],
+    suggestions: [
+      ...(code === 'not-permitted' ? [`ls -ld ${quoteShellArg(dir)}   # shows the user to run this command as`] : []),
+      'Choose another directory: --dir DIR',
+    ],
     cause: error,
   });
 }

@@ -5,7 +5,7 @@ import type { execa as Execa } from 'execa';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
-import { precreateFileIfRoot } from '../../lib/sys/owner.ts';
+import { PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireMachineArgument } from './cluster-machine.ts';
@@ -101,8 +101,8 @@ function spawnNode(
 
 async function openOutputFile(node: ClusterNode): Promise<OutputFile> {
   try {
-    await precreateFileIfRoot(node.outputPath);
-    const file = await open(node.outputPath, 'a');
+    await precreateFileIfRoot(node.outputPath, PRIVATE_FILE_MODE);
+    const file = await open(node.outputPath, 'a', PRIVATE_FILE_MODE);
     return { node, file, startOffset: (await file.stat()).size };
   } catch (cause) {
     throw new RaftError(

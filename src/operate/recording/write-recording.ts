@@ -1,6 +1,7 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, createWriteError, describeSystemError } from '../../lib/fs-errors.ts';
+import { PRIVATE_FILE_MODE } from '../../lib/sys/owner.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
@@ -13,7 +14,7 @@ export class RecordingWriter {
   constructor(path: string, header: RecordingHeader) {
     this.#path = path;
     try {
-      this.#fd = openSync(path, 'wx');
+      this.#fd = openSync(path, 'wx', PRIVATE_FILE_MODE);
     } catch (error) {
       throw createWriteError(path, error);
     }

@@ -24,7 +24,7 @@ export interface BootstrapOptions {
 /** Bootstraps a one-node cluster that commits the survivor's entire log. Throws `damaged` or a disk error. */
 export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
-  const disk = await openDataDisk(targetDir);
+  const disk = await openDataDisk(targetDir, survivor.directory);
   const directoryOptions = { disk, directory: targetDir, id, name, clusterId, blankDirectory: 'initialize' } as const;
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
   const { store, snapshots, self } = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);

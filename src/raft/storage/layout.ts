@@ -15,6 +15,8 @@ export const PEERS_FILE = 'peers';
 export const OUTDATED_FILE = 'outdated';
 /** The highest feature level of the release that created the directory as that of a new cluster's initial member. */
 export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
+/** The settings of the node's last start. */
+export const STARTUP_FILE = 'startup.json';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';

@@ -4,11 +4,12 @@ import { promisify } from 'node:util';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { makeDirectories, needsOwnerChange, precreateFileIfRoot } from '../../lib/sys/owner.ts';
+import { makeDirectories, needsOwnerChange, PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { fsyncDirectory, getDurableWriteFlags, retryWhileInUse } from '../../lib/sys/platform/files.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { createDiskError } from './disk-error.ts';
 import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
+import { NODE_FILE, STARTUP_FILE } from './layout.ts';
 
 /**
  * The `Disk` implementation on the real file system. It uses the callback API of `node:fs`, because the overhead of
@@ -18,27 +19,32 @@ export class NodeDisk implements Disk {
   readonly #root: string;
   /** Whether this process runs as root in another user's directory. If so, new files are given to that user. */
   readonly #hasOtherOwner: boolean;
+  readonly #modes: Modes;
 
-  private constructor(root: string, hasOtherOwner: boolean) {
+  private constructor(root: string, hasOtherOwner: boolean, modes: Modes) {
     this.#root = root;
     this.#hasOtherOwner = hasOtherOwner;
+    this.#modes = modes;
   }
 
-  /** Opens the directory `root`, and creates it durably if it is missing. Errors: `disk-full`, `disk-failed`. */
-  static async create(root: string): Promise<NodeDisk> {
+  /**
+   * Opens the directory `root`, and creates it durably if it is missing. New files are as readable as those of the data
+   * directory `modesFrom`. Errors: `disk-full`, `disk-failed`.
+   */
+  static async create(root: string, modesFrom: string = root): Promise<NodeDisk> {
     const absolutePath = resolve(root);
     const topmostCreated = await createDirectories(absolutePath);
     if (topmostCreated !== undefined) await syncParents(absolutePath, topmostCreated);
-    return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath));
+    return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath), await readModes(modesFrom));
   }
 
   async open(path: string, options: Parameters<Disk['open']>[1]): Promise<DiskFile | undefined> {
     const absolutePath = this.#resolvePath(path);
     const access = options.isReadOnly === true ? fs.constants.O_RDONLY : fs.constants.O_RDWR;
     const flags = access | (options.create ? fs.constants.O_CREAT : 0);
-    if (options.create && this.#hasOtherOwner) await precreateFileIfRoot(absolutePath);
+    if (options.create && this.#hasOtherOwner) await precreateFileIfRoot(absolutePath, this.#modes.file);
     const open = (): Promise<number> =>
-      callFsWhenFree<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));
+      callFsWhenFree<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, this.#modes.file, done));
     const fd = options.create ? await open() : await ignoreMissing(open);
     return fd === undefined ? undefined : new NodeDiskFile(fd, absolutePath);
   }
@@ -63,7 +69,7 @@ export class NodeDisk implements Disk {
   }
 
   async mkdir(directory: string): Promise<void> {
-    await createDirectories(this.#resolvePath(directory));
+    await createDirectories(this.#resolvePath(directory), this.#modes.directory);
   }
 
   async fsyncDir(directory: string): Promise<void> {
@@ -217,10 +223,29 @@ async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined
   }
 }
 
+/** The modes of new files and subdirectories, before the umask applies. */
+interface Modes {
+  readonly file: number;
+  readonly directory: number;
+}
+
+/**
+ * A new data directory is private. In an existing one, whoever can read the node's files can also read later ones, so
+ * that a backup account keeps working. The directory's own mode is no guide, because an empty mount point is often
+ * open to everyone.
+ */
+async function readModes(directory: string): Promise<Modes> {
+  const tryStat = (name: string) => fs.promises.stat(join(directory, name)).catch(() => undefined);
+  // Only the startup settings stay in place while a node rejoins.
+  const stats = (await tryStat(NODE_FILE)) ?? (await tryStat(STARTUP_FILE));
+  const file = PRIVATE_FILE_MODE | ((stats?.mode ?? 0) & 0o044);
+  return { file, directory: 0o700 | (file & 0o040 ? 0o070 : 0) | (file & 0o004 ? 0o007 : 0) };
+}
+
 /** Returns the topmost directory that was created, if any. */
-async function createDirectories(absolutePath: string): Promise<string | undefined> {
+async function createDirectories(absolutePath: string, mode?: number): Promise<string | undefined> {
   try {
-    return await makeDirectories(absolutePath);
+    return await makeDirectories(absolutePath, mode);
   } catch (error) {
     throw createDiskError('create the directory', absolutePath, error);
   }
