@@ -3,6 +3,7 @@ import { dropOldConfigurations } from './configuration-log.ts';
 import type { Draft } from './draft.ts';
 import { getTermAt } from './log.ts';
 import { settleProposals } from './outcomes.ts';
+import { hasLostFiles } from './peers.ts';
 import { computeQuorumValue } from './quorum.ts';
 import { advanceReads } from './reads.ts';
 
@@ -15,9 +16,10 @@ export function advanceCommitIndex(draft: Draft): void {
   const { state } = draft;
   if (state.role !== 'leader') return;
   const majorityIndex = logIndex(
-    computeQuorumValue(state.configuration, (id) =>
-      id === state.options.id ? state.durableIndex : (state.peers.get(id)?.matchIndex ?? 0),
-    ),
+    computeQuorumValue(state.configuration, (id) => {
+      if (hasLostFiles(state, id)) return 0;
+      return id === state.options.id ? state.durableIndex : (state.peers.get(id)?.matchIndex ?? 0);
+    }),
   );
   if (majorityIndex <= state.commitIndex || getTermAt(state.log, majorityIndex) !== state.currentTerm) return;
   commitThrough(draft, majorityIndex);

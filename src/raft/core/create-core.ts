@@ -69,6 +69,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     reportedCommitIndex: INDEX_ZERO,
     unapplied: 0,
     spareBytes: Number.POSITIVE_INFINITY,
+    hasLostFiles: false,
     wallMs: 0,
     snapshot: restored.snapshot,
     nowMs: 0,

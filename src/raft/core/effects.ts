@@ -50,7 +50,7 @@ export interface Persist {
  * Why a proposal or read was rejected. `overwritten`: another leader's entry took its place. `too-many`: too many
  * requests are pending. A rejected request has had no effect and never will.
  */
-export type RejectReason = 'not-leader' | 'overwritten' | 'too-many' | 'disk-full';
+export type RejectReason = 'not-leader' | 'overwritten' | 'too-many' | 'disk-full' | 'files-lost';
 
 /** Why a membership change was rejected. In each case the configuration is unchanged. */
 export type ChangeRefusal =

@@ -95,6 +95,7 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
     success: true,
     ...(unapplied === 0 ? {} : { unapplied }),
     ...(isLowOnSpace(state, spareBytes) ? { spareBytes: toReportedSpareBytes(spareBytes) } : {}),
+    ...(state.hasLostFiles ? { hasLostFiles: true } : {}),
   };
 }
 

@@ -10,6 +10,7 @@ export type Input =
    * Time has passed on the monotonic clock. The runtime must deliver a tick before other pending inputs.
    * - `unapplied`: number of committed entries that the state machine has not applied; 0 by default.
    * - `spareBytes`: disk space available for entries; infinite by default.
+   * - `hasLostFiles`: whether files that a restart needs are gone; false by default.
    * - `wallMs`: Unix time in milliseconds, to timestamp the entries of a new leader; 0 by default.
    */
   | {
@@ -17,6 +18,7 @@ export type Input =
       readonly elapsedMs: number;
       readonly unapplied?: number;
       readonly spareBytes?: number;
+      readonly hasLostFiles?: boolean;
       readonly wallMs?: number;
     }
   /**

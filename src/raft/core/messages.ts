@@ -61,6 +61,8 @@ export interface AppendEntriesResponse {
   readonly unapplied?: number;
   /** The follower's free disk space for entries; absent if it has plenty, and 0 if the disk accepts no more writes. */
   readonly spareBytes?: number;
+  /** Set if the follower would not have its entries after a restart, so that they do not count toward a commit. */
+  readonly hasLostFiles?: boolean;
   /** With `success: false`: where the logs diverge, so that the leader can skip a whole term at once (§5.3). */
   readonly conflict?: Conflict;
 }

@@ -35,6 +35,11 @@ export function hasRecentContact(
   return lastContactAtMs !== null && state.nowMs - lastContactAtMs <= withinMs;
 }
 
+/** Whether the leader knows that a node, which may be itself, would not have its entries after a restart. */
+export function hasLostFiles(state: CoreState, id: NodeId): boolean {
+  return id === state.options.id ? state.hasLostFiles : state.peers.get(id)?.lostFilesRequestId != null;
+}
+
 /** Stops sending to a removed peer once it knows that its removal is committed. */
 export function dropRemovedPeerIfInformed(state: CoreState, peerId: NodeId, progress: PeerProgress): void {
   if (progress.leaving !== null && progress.knownCommitIndex >= progress.leaving.index) state.peers.delete(peerId);
@@ -57,6 +62,7 @@ function createPeerProgress(state: CoreState): PeerProgress {
     knownCommitIndex: INDEX_ZERO,
     unapplied: 0,
     spareBytes: Number.POSITIVE_INFINITY,
+    lostFilesRequestId: null,
     mode: 'probe',
     flights: new Map(),
     flow: createFlowControl(),

@@ -7,8 +7,8 @@ import type { Entry } from '../model/entry.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { RejectReason } from './effects.ts';
 import type { Proposal } from './inputs.ts';
-import { hasRecentContact } from './peers.ts';
-import { isQuorum } from './quorum.ts';
+import { hasLostFiles, hasRecentContact } from './peers.ts';
+import { getVoterIds, isQuorum } from './quorum.ts';
 import { replicateToAll } from './replication.ts';
 import type { CoreState } from './state.ts';
 
@@ -106,6 +106,7 @@ function findProposalRefusal(state: CoreState, proposal: Proposal): ProposalRefu
   const isAtCountLimit = state.proposals.length + state.heldProposals.length >= pendingProposalsMax;
   const backlogBytes = state.pendingProposalBytes + state.heldProposalBytes;
   if (isAtCountLimit || backlogBytes + proposal.command.length > pendingProposalBytesMax) return { reason: 'too-many' };
-  if (isAnyNodeLowOnSpace(state) && !hasQuorumWithSpace(state, proposal)) return { reason: 'disk-full' };
-  return null;
+  if (!isAnyNodeLowOnSpace(state) || hasQuorumWithSpace(state, proposal)) return null;
+  const areFilesLost = [...getVoterIds(state.configuration)].some((id) => hasLostFiles(state, id));
+  return { reason: areFilesLost ? 'files-lost' : 'disk-full' };
 }

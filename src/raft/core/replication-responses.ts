@@ -44,6 +44,9 @@ export function receiveFollowerResponse(
     // `unapplied` counts the committed entries that the peer's state machine has yet to apply.
     progress.unapplied = response.unapplied ?? 0;
     progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
+    if (response.hasLostFiles === true) progress.lostFilesRequestId = state.nextRequestId;
+    // A late response may have been sent before the loss.
+    else if (response.success && requestId >= (progress.lostFilesRequestId ?? 0)) progress.lostFilesRequestId = null;
   }
   if (response.success) recordAcknowledgement(state, progress, request);
   else if (response.type === 'installSnapshotResponse')

@@ -80,6 +80,8 @@ export interface PeerProgress {
   unapplied: number;
   /** The peer's free disk space for entries after `matchIndex`; infinite if it has plenty. */
   spareBytes: number;
+  /** Set while the peer's files are lost: the first request id whose response can show that they are back. */
+  lostFilesRequestId: number | null;
   /**
    * `probe`: the leader sends one request at a time until it finds where the logs match. `replicate`: the leader
    * pipelines entries without waiting for responses.
@@ -236,6 +238,11 @@ export interface CoreState {
   unapplied: number;
   /** This node's free disk space for entries at the last tick. */
   spareBytes: number;
+  /**
+   * Whether files that a restart needs were gone at the last tick. The node then does not count toward a commit. It
+   * still votes and confirms reads: it has forgotten nothing, and each vote is saved in a new file.
+   */
+  hasLostFiles: boolean;
   /** The wall clock at the last tick. It is only written into entries; no decision depends on it. */
   wallMs: number;
   /** The newest snapshot of this node. */

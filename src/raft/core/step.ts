@@ -42,8 +42,8 @@ function dispatch(draft: Draft, input: Input): void {
   switch (input.type) {
     case 'tick':
       draft.state.unapplied = input.unapplied ?? 0;
-      draft.state.spareBytes = input.spareBytes ?? Number.POSITIVE_INFINITY;
       draft.state.wallMs = input.wallMs ?? 0;
+      receiveDiskState(draft, input);
       return receiveTick(draft, input.elapsedMs);
     case 'receive':
       return receiveMessage(draft, input);
@@ -74,6 +74,16 @@ function dispatch(draft: Draft, input: Input): void {
     default:
       return assertNever(input, 'input');
   }
+}
+
+function receiveDiskState(draft: Draft, input: Extract<Input, { type: 'tick' }>): void {
+  const { state } = draft;
+  const { hasLostFiles = false, spareBytes = Number.POSITIVE_INFINITY } = input;
+  const areFilesBack = state.hasLostFiles && !hasLostFiles;
+  state.hasLostFiles = hasLostFiles;
+  // As with a full disk, a leader refuses commands unless a majority of other nodes can store them.
+  state.spareBytes = hasLostFiles ? Number.NEGATIVE_INFINITY : spareBytes;
+  if (areFilesBack) advanceCommitIndex(draft);
 }
 
 function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>): void {

@@ -28,6 +28,15 @@ export function createRejectionError(reason: RejectReason, leader?: LeaderHint):
       return new RaftError('too-many', 'The leader has too many pending requests. This one was refused.', {
         suggestions: ['Retry later, and send fewer requests at a time.'],
       });
+    // Clients of every release know that `disk-full` means "not applied".
+    case 'files-lost':
+      return new RaftError(
+        'disk-full',
+        'Too few nodes can store this, because data files were deleted or replaced. Nothing was written.',
+        {
+          suggestions: ['raft status   # shows which nodes, and what to do before you stop any'],
+        },
+      );
     case 'disk-full':
       return new RaftError(
         'disk-full',

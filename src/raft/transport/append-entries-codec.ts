@@ -52,7 +52,8 @@ export function isPlainSuccess(response: Response | null): response is AppendEnt
     response?.type === 'appendEntriesResponse' &&
     response.success &&
     response.unapplied === undefined &&
-    response.spareBytes === undefined
+    response.spareBytes === undefined &&
+    response.hasLostFiles === undefined
   );
 }
 

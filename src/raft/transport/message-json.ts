@@ -1,6 +1,6 @@
 // Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft, a Go library. `conflict_index`,
-// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied` and `spare_bytes` are our additions, which that
-// library ignores.
+// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied`, `spare_bytes` and `lost_files` are our
+// additions, which that library ignores.
 
 import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray, type JsonObject } from '../../lib/json.ts';
@@ -81,6 +81,7 @@ function formatResponse(response: Response): string {
         `{"term":${response.term},"success":${response.success}` +
         `${response.unapplied === undefined ? '' : `,"unapplied":${response.unapplied}`}` +
         `${response.spareBytes === undefined ? '' : `,"spare_bytes":${response.spareBytes}`}` +
+        `${response.hasLostFiles === true ? ',"lost_files":true' : ''}` +
         `${encodeConflict(response.conflict)}}\n`
       );
     default:
@@ -248,6 +249,7 @@ function parseAppendResult(fields: JsonObject): Omit<AppendEntriesResponse, 'typ
   const followerLoad = {
     ...('unapplied' in fields ? { unapplied: requireIndex(fields, 'unapplied') } : {}),
     ...('spare_bytes' in fields ? { spareBytes: requireIndex(fields, 'spare_bytes') } : {}),
+    ...('lost_files' in fields ? { hasLostFiles: requireBoolean(fields, 'lost_files') } : {}),
   };
   if (success || !('conflict_index' in fields)) return { success, ...followerLoad };
   const conflictTerm = 'conflict_term' in fields ? { term: requireTerm(fields, 'conflict_term') } : {};

@@ -224,6 +224,11 @@ describe('a response on the wire', () => {
       { type: 'appendEntriesResponse', term: term(3), success: false, conflict: { index: logIndex(4) } },
       '{"term":3,"success":false,"conflict_index":4}\n',
     ],
+    [
+      'appendEntries',
+      { type: 'appendEntriesResponse', term: term(3), success: true, spareBytes: 0, hasLostFiles: true },
+      '{"term":3,"success":true,"spare_bytes":0,"lost_files":true}\n',
+    ],
   ];
 
   it('has the fields of the original, and after them our own', () => {
