@@ -13,7 +13,7 @@ import { renderTable } from '../src/cli/io/table.ts';
 
 const STORAGE = 'src/raft/storage';
 /** Only tests that look at what is left: one that compares the list of operations would notice any removal. */
-const TESTS = ['power-loss.stress', 'recovery', 'disk-contract', 'snapshots', 'compaction'].map(
+const TESTS = ['power-loss.stress', 'recovery', 'disk-contract', 'snapshots', 'compaction', 'deleted-log'].map(
   (name) => `test/raft/storage/${name}.test.ts`,
 );
 const NEEDED = ['package.json', 'tsconfig.json', 'vitest.config.ts', 'src', 'test/raft/storage', 'test/support'];

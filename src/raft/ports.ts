@@ -24,7 +24,7 @@ export interface LogStore {
   persist(batch: Omit<Persist, 'sequence'>, onProgress?: () => void): Promise<void>;
   /**
    * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries.
-   * The first entry is returned even if it exceeds `bytesMax`.
+   * The first entry is returned even if it exceeds `bytesMax`. None is returned if it was compacted or its file is lost.
    */
   read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]>;
   /**
@@ -34,8 +34,14 @@ export interface LogStore {
   saveCommitHint(index: LogIndex): Promise<void>;
   /** Tests whether the disk accepts writes, by rewriting data unchanged. Optional for backward compatibility. */
   writeAgain?(): Promise<void>;
-  /** False if an open log file has been deleted, moved or replaced. Optional for backward compatibility. */
+  /** False if a file that a restart needs was deleted, moved or replaced. Optional for backward compatibility. */
   isFindable?(): Promise<boolean>;
+  /**
+   * Writes lost files again, or throws an error that says why it cannot. Entries that cannot be read any more are
+   * compacted, once `saveSnapshot` has saved a snapshot that covers their last index. Calls must not overlap. Optional
+   * for backward compatibility.
+   */
+  restoreFiles?(saveSnapshot: (index: LogIndex) => Promise<void>): Promise<void>;
   /** Returns the index of the first entry, or the next index if the log is empty. Earlier entries are in a snapshot. */
   firstIndex(): LogIndex;
   /** Returns the size of the log, without preallocated space. */

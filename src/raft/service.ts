@@ -88,7 +88,8 @@ export interface RaftService {
   snapshot(options?: RequestOptions): Promise<StateSnapshot>;
   /**
    * Resolves when this node can serve linearizable reads: a leader is known, and all committed entries are applied
-   * here. It must also be a member that has lost no data. Errors: `no-leader`, `unreachable`.
+   * here. It must also be a member that has lost no data. Errors: `no-leader`, `unreachable`, and `damaged` while
+   * files that a restart needs are lost.
    */
   ready(options?: RequestOptions): Promise<void>;
   /**

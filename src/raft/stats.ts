@@ -179,8 +179,12 @@ export interface DiskStats {
   readonly freeBytes: number | null;
   /** Whether the free space is down to the reserve that is needed for the next snapshot and some more log entries. */
   readonly isAlmostFull: boolean;
-  /** Whether the open log files were deleted or replaced, so that the node will lose its data when it stops. */
+  /** Whether files that a restart needs were deleted or replaced, and the node has not written them again yet. */
   readonly isLogLost?: boolean;
+  /** How often that has happened since the node started. */
+  readonly fileLosses?: number;
+  /** Why the last attempt to write the lost files again failed. */
+  readonly restoreFailure?: string;
   /** An idle node tests its disk with a write. This is the error of the last test, if it failed. */
   readonly failure?: string;
 }

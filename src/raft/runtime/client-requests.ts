@@ -191,6 +191,10 @@ export class ClientRequests {
     const { core, applier, clock } = this.#deps;
     const limits = this.#toWaitLimits(options);
     if (core.outdatedBy !== undefined) throw createNotReadyError('it has lost data, and must rejoin');
+    if (core.hasLostFiles)
+      throw new RaftError('damaged', 'Data files of this node were deleted or replaced.', {
+        suggestions: ['raft status   # shows what to do before you stop it'],
+      });
     if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =
       core.role === 'leader'

@@ -9,14 +9,16 @@ import { createEffectsBatch, type EffectsBatch, mergeEffects, mergePersist } fro
 import { Rounds } from './rounds.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
+export type Backpressure = Pick<Extract<Input, { type: 'tick' }>, 'unapplied' | 'spareBytes' | 'hasLostFiles'>;
+
 /** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {
   send(outgoing: OutgoingMessage): void;
   /** Receives newly committed entries, to be applied. Within a pass, it is called after all calls of `onOutcome`. */
   onCommitted(committed: CommittedRange): void;
   onOutcome(outcome: Outcome): void;
-  /** Returns the number of committed but unapplied entries, and the free disk space, for each tick of the core. */
-  getBackpressure(): { readonly unapplied: number; readonly spareBytes: number };
+  /** Returns the number of committed but unapplied entries, and the state of the disk, for each tick of the core. */
+  getBackpressure(): Backpressure;
   onEvent(event: CoreEvent): void;
   /** Reports that the node must stop: its disk failed, or it cannot safely continue. Called at most once. */
   onFailure(reason: RaftError): void;
@@ -254,7 +256,12 @@ export class CoreDriver {
 
   #readLog(read: LogRead): void {
     this.#store.read(read.from, read.bytesMax, read.entriesMax).then(
-      (entries) => this.enqueue({ type: 'logRead', to: read.to, entries }),
+      (entries) => {
+        const deliver = () => this.enqueue({ type: 'logRead', to: read.to, entries });
+        // If the entries' file is lost, the core asks again until a snapshot has replaced them.
+        if (entries.length === 0) this.#clock.after(this.#core.options.heartbeatMs, deliver);
+        else deliver();
+      },
       (error: unknown) => this.#fail(toRaftError(error)),
     );
   }

@@ -21,8 +21,9 @@ import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, createInitialPosition } from './applier.ts';
 import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
-import { CoreDriver, type DriverHandlers } from './core-driver.ts';
+import { type Backpressure, CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
+import { FileCheck } from './maintenance/file-check.ts';
 import { LogMaintenance } from './maintenance/log-maintenance.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
 import { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
@@ -70,6 +71,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #peerRequests: PeerRequests;
   readonly #logMaintenance: LogMaintenance;
   readonly #diskCheck: DiskCheck;
+  readonly #fileCheck: FileCheck;
   readonly #scrubber: Scrubber;
   readonly #stateBytesMax: number;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
@@ -130,6 +132,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     });
     this.#logMaintenance = new LogMaintenance(sharedDeps);
     this.#diskCheck = new DiskCheck(sharedDeps);
+    this.#fileCheck = new FileCheck({ ...sharedDeps, snapshotter: this.#snapshotter });
     this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure });
   }
 
@@ -144,11 +147,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         this.clusterLevel.enableCommands();
         return this.clusterLevel.raiseIfNewCluster();
       },
-      async () => {
-        await this.#logMaintenance.checkFiles();
-        // If the log is gone too, the whole directory may have been deleted or replaced on purpose.
-        if (!this.#logMaintenance.isLogMissing) await this.#snapshotter.checkFile();
-      },
+      () => this.#fileCheck.run(),
       () => this.machineService.maintain(),
     ];
     this.#cancelPeriodicTasks = periodicTasks.map((task) => runPeriodically(options.clock, CHECK_INTERVAL_MS, task));
@@ -162,6 +161,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
+    this.#snapshotter.stop();
     this.watches.stop();
     this.machineService.stop();
     const writeOutcome = await this.#driver.stop(Math.max(STOP_WRITE_TIMEOUT_MS, options.timing.electionTimeoutMsMax));
@@ -219,7 +219,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const disk = {
       logBytes: storage.store.logBytes(),
       ...this.#snapshotter.diskStats,
-      isLogLost: this.#logMaintenance.isLogMissing,
+      ...this.#fileCheck.diskStats,
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
@@ -250,8 +250,12 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending.settle(outcome);
   }
 
-  getBackpressure(): { readonly unapplied: number; readonly spareBytes: number } {
-    return { unapplied: this.#applier.unappliedCount, spareBytes: this.#snapshotter.spareBytes };
+  getBackpressure(): Backpressure {
+    return {
+      unapplied: this.#applier.unappliedCount,
+      spareBytes: this.#snapshotter.spareBytes,
+      hasLostFiles: this.#fileCheck.hasLostFiles,
+    };
   }
 
   onEvent(event: CoreEvent): void {
@@ -329,10 +333,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  /** Saves the commit hint first, but only on a requested stop: after a failure, nothing more may be written. */
+  /** Saves lost files and the commit hint first, but only on a requested stop: a failed node must not write. */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { storage, options } = this.#deps;
-    if (reason === null) await this.#logMaintenance.saveCommitHint();
+    if (reason === null) {
+      await this.#fileCheck.runBeforeStop();
+      await this.#logMaintenance.saveCommitHint();
+    }
     try {
       await storage.store.close();
     } catch (error) {

@@ -18,11 +18,19 @@ export interface Disk {
   unlink(path: string): Promise<void>;
   /** Lists the names in a directory, sorted; empty if the directory does not exist. */
   list(directory: string): Promise<readonly string[]>;
+  /** Describes a file or directory; undefined if it does not exist. */
+  stat(path: string): Promise<PathStats | undefined>;
   /** Creates a directory unless it exists. */
   mkdir(directory: string): Promise<void>;
   /** Makes the names in a directory durable. */
   fsyncDir(directory: string): Promise<void>;
   freeBytes(): Promise<number>;
+}
+
+export interface PathStats {
+  readonly bytes: number;
+  /** Identifies the file system. */
+  readonly device: number;
 }
 
 /** One open file. Positions and lengths are in bytes. */

@@ -1,5 +1,6 @@
 import { assert } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { encodeIdentity, IDENTITY_FORMAT_VERSION, type NodeIdentity } from '../../logfmt/identity.ts';
 import { encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { HardState } from '../core/effects.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
@@ -7,7 +8,8 @@ import type { Entry } from '../model/entry.ts';
 import type { LogStore } from '../ports.ts';
 import type { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
-import { STATE_FILE } from './layout.ts';
+import { ROOT_DIRECTORY } from './disk-path.ts';
+import { NODE_FILE, STATE_FILE } from './layout.ts';
 import type { HeldLock } from './lock.ts';
 import type { OutdatedMark } from './outdated-mark.ts';
 import type { DiskPeerMemory } from './peer-memory.ts';
@@ -19,6 +21,7 @@ type PersistBatch = Parameters<LogStore['persist']>[0];
 
 export interface DurableStoreDeps {
   readonly disk: Disk;
+  readonly identity: NodeIdentity;
   readonly log: SegmentedLog;
   readonly commitHint: CommitHint;
   /** The last known progress of each peer, used to detect a peer that has lost data. */
@@ -34,6 +37,7 @@ export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
   #hardState: HardStateRecord & HardState;
   #pendingPersist: Promise<void> | undefined;
+  #pendingRestore: Promise<unknown> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
@@ -50,9 +54,25 @@ export class DurableStore implements LogStore {
     return this.#deps.log.bytes;
   }
 
-  /** Whether the log files are still at the paths where the next start will look for them. */
-  isFindable(): Promise<boolean> {
-    return this.#deps.log.hasAllFiles();
+  async isFindable(): Promise<boolean> {
+    return (await this.#exists(STATE_FILE)) && (await this.#exists(NODE_FILE)) && (await this.#deps.log.hasAllFiles());
+  }
+
+  async restoreFiles(saveSnapshot: (index: LogIndex) => Promise<void>): Promise<void> {
+    const { disk, log } = this.#deps;
+    const identity = { ...this.#deps.identity, formatVersion: IDENTITY_FORMAT_VERSION };
+    // A failure here leaves the store usable: each file is written under a temporary name, and anew on each attempt.
+    const lostIndex = await this.#restoreBetweenWrites(async () => {
+      await log.restoreOpenSegment();
+      if (!(await this.#exists(STATE_FILE))) await replaceFile(disk, STATE_FILE, encodeHardState(this.#hardState));
+      if (!(await this.#exists(NODE_FILE))) await replaceFile(disk, NODE_FILE, encodeIdentity(identity));
+      // A file may have been moved back, which is not durable yet.
+      await disk.fsyncDir(ROOT_DIRECTORY);
+      return await log.findLastLostIndex();
+    });
+    if (lostIndex === INDEX_ZERO) return;
+    await saveSnapshot(lostIndex);
+    await this.#restoreBetweenWrites(() => this.#runOrMarkFailed(() => log.compactThrough(lostIndex)));
   }
 
   async persist(batch: PersistBatch, onProgress?: () => void): Promise<void> {
@@ -93,8 +113,27 @@ export class DurableStore implements LogStore {
     }
   }
 
+  async #exists(path: string): Promise<boolean> {
+    return (await this.#deps.disk.stat(path)) !== undefined;
+  }
+
+  /** Runs `action` after the current write and before the next, if the directory still belongs to this process. */
+  async #restoreBetweenWrites<T>(action: () => Promise<T>): Promise<T> {
+    const restore = Promise.allSettled([this.#pendingPersist]).then(async () => {
+      this.#throwIfUnusable();
+      await this.#deps.lock?.requireHeldNow();
+      return await action();
+    });
+    this.#pendingRestore = restore;
+    try {
+      return await restore;
+    } finally {
+      this.#pendingRestore = undefined;
+    }
+  }
+
   async #closeFiles(): Promise<void> {
-    await Promise.allSettled([this.#pendingPersist]);
+    await Promise.allSettled([this.#pendingPersist, this.#pendingRestore]);
     try {
       // `cleanly` trims preallocated space. After a failure, trimming could fail too, or hide what happened.
       await this.#deps.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
@@ -107,6 +146,7 @@ export class DurableStore implements LogStore {
 
   /** Each part of the batch is durable before the next starts. See `Effects` for why this order is safe. */
   async #persistInOrder(batch: PersistBatch, onProgress?: () => void): Promise<void> {
+    if (this.#pendingRestore !== undefined) await Promise.allSettled([this.#pendingRestore]);
     // Check the directory lock only if it was not verified recently: `await` delays the write until the caller yields.
     if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {

@@ -136,6 +136,11 @@ export class HeldLock {
     if (!(await this.isHeld())) throw await this.lost;
   }
 
+  /** Like `requireHeld`, but does not rely on a recent check. */
+  async requireHeldNow(): Promise<void> {
+    if (!(await this.#verifyAndTouch())) throw await this.lost;
+  }
+
   /** Adds details to the lock file, such as the node's URL. Errors: `already-running`, `disk-full`, `disk-failed`. */
   async update(details: Partial<LockDetails>): Promise<void> {
     await this.requireHeld();

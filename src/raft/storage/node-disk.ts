@@ -6,7 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { makeDirectories, needsOwnerChange, PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { fsyncDirectory, getDurableWriteFlags, retryWhileInUse } from '../../lib/sys/platform/files.ts';
-import type { Disk, DiskFile } from './disk.ts';
+import type { Disk, DiskFile, PathStats } from './disk.ts';
 import { createDiskError } from './disk-error.ts';
 import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
 import { NODE_FILE, STARTUP_FILE } from './layout.ts';
@@ -68,6 +68,11 @@ export class NodeDisk implements Disk {
     return (names ?? []).sort();
   }
 
+  async stat(path: string): Promise<PathStats | undefined> {
+    const stats = await statIfExists(this.#resolvePath(path));
+    return stats && { bytes: stats.size, device: stats.dev };
+  }
+
   async mkdir(directory: string): Promise<void> {
     await createDirectories(this.#resolvePath(directory), this.#modes.directory);
   }
@@ -127,7 +132,8 @@ class NodeDiskFile implements DiskFile {
   /** Prefers one `O_DSYNC` write: a separate sync would cost another thread-pool job and turn of the event loop. */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
     const flags = getDurableWriteFlags();
-    if (flags === undefined) {
+    // The second descriptor is opened by path, which must still lead to this file.
+    if (flags === undefined || (this.#durableFd === undefined && !(await this.isStillAtPath()))) {
       await this.pwrite(position, bytes);
       return await this.fdatasync();
     }
@@ -156,9 +162,7 @@ class NodeDiskFile implements DiskFile {
 
   async isStillAtPath(): Promise<boolean> {
     return await this.#trackOperation(async () => {
-      const statPath = (): Promise<fs.Stats> =>
-        callFs<fs.Stats>('find', this.#path, (done) => fs.stat(this.#path, done));
-      const pathStats = await ignoreMissing(statPath);
+      const pathStats = await statIfExists(this.#path);
       const fdStats = await callFs<fs.Stats>('find', this.#path, (done) => fs.fstat(this.#fd, done));
       return pathStats !== undefined && pathStats.ino === fdStats.ino && pathStats.dev === fdStats.dev;
     });
@@ -212,6 +216,10 @@ function callFsVoid(verb: string, path: string, invoke: (done: fs.NoParamCallbac
 /** Like `callFs`, for a call that can fail while another process has the file open. */
 function callFsWhenFree<T>(verb: string, path: string, invoke: (done: Callback<T>) => void): Promise<T> {
   return retryWhileInUse(promisify(invoke)).catch((error) => Promise.reject(createDiskError(verb, path, error)));
+}
+
+function statIfExists(path: string): Promise<fs.Stats | undefined> {
+  return ignoreMissing(() => callFs<fs.Stats>('find', path, (done) => fs.stat(path, done)));
 }
 
 async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined> {

@@ -40,6 +40,11 @@ export class OpenSegment {
     return new OpenSegment(segment, file, await file.size(), limits);
   }
 
+  /** The least size that the file has, including preallocated space. */
+  get fileBytes(): number {
+    return this.#fileBytes;
+  }
+
   /** False if the open file has been deleted or replaced. */
   isStillAtPath(): Promise<boolean> {
     return this.#file.isStillAtPath();
@@ -119,8 +124,8 @@ export class OpenSegment {
   }
 
   async #trim(): Promise<void> {
-    await this.#file.truncate(this.segment.endOffset);
     this.#fileBytes = this.segment.endOffset;
+    await this.#file.truncate(this.segment.endOffset);
   }
 
   /** Adds zeros up to the next preallocation step if the frames exceed the preallocated space. */

@@ -84,7 +84,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     snapshot,
     warnings,
   };
-  const store = new DurableStore({ disk, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);
+  const store = new DurableStore({ disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);
   const freeBytes = () => disk.freeBytes();
   const bootstrapLevel = await readBootstrapLevel(disk);
   return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, freeBytes, lost: lock?.lost };

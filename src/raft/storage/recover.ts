@@ -64,8 +64,9 @@ export async function recoverLog(
   await commitHint.openForWriting();
   await disk.fsyncDir(LOG_DIRECTORY);
   const closedSegments = scanned.segments.slice(0, -1);
+  const { device } = requirePresent(await disk.stat(LOG_DIRECTORY), LOG_DIRECTORY);
   return {
-    log: new SegmentedLog(disk, { directory, closedSegments, openSegment, terms: scanned.terms }, limits),
+    log: new SegmentedLog(disk, { directory, device, closedSegments, openSegment, terms: scanned.terms }, limits),
     state,
     configurations: collectConfigurations(scanned, snapshot),
   };

@@ -3,14 +3,16 @@ import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { decodeEntries, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { TermRun } from '../core/log.ts';
-import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
+import { INDEX_ZERO, type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Disk } from './disk.ts';
+import { ROOT_DIRECTORY } from './disk-path.ts';
 import { installReceivedSnapshot } from './install-snapshot.ts';
-import { LOG_DIRECTORY, parseSegmentName } from './layout.ts';
+import { getSegmentPath, LOG_DIRECTORY, parseSegmentName, parseSnapshotName, SNAPSHOT_DIRECTORY } from './layout.ts';
 import { OpenSegment, type SegmentLimits } from './open-segment.ts';
 import type { Segment } from './segment.ts';
+import { replaceFile } from './small-file.ts';
 import { TermRuns } from './term-runs.ts';
 
 export interface LogLimits extends SegmentLimits {
@@ -21,6 +23,8 @@ export interface LogLimits extends SegmentLimits {
 export interface SegmentedLogInit {
   /** The data directory, as shown in messages. */
   readonly directory: string;
+  /** The file system that holds the segments. */
+  readonly device: number;
   readonly closedSegments: readonly Segment[];
   readonly openSegment: OpenSegment;
   readonly terms: TermRuns;
@@ -33,6 +37,7 @@ export interface SegmentedLogInit {
 export class SegmentedLog {
   readonly #disk: Disk;
   readonly #directory: string;
+  readonly #device: number;
   readonly #limits: LogLimits;
   #closedSegments: Segment[];
   #terms: TermRuns;
@@ -46,6 +51,7 @@ export class SegmentedLog {
   constructor(disk: Disk, init: SegmentedLogInit, limits: LogLimits) {
     this.#disk = disk;
     this.#directory = init.directory;
+    this.#device = init.device;
     this.#limits = limits;
     this.#closedSegments = [...init.closedSegments];
     this.#openSegment = init.openSegment;
@@ -123,6 +129,7 @@ export class SegmentedLog {
     ) {
       this.#removalCount++;
       this.#closedSegments.shift();
+      if ((await this.#disk.stat(oldest.path)) === undefined) continue;
       await this.#disk.unlink(oldest.path);
       await this.#disk.fsyncDir(LOG_DIRECTORY);
       onProgress?.();
@@ -144,7 +151,8 @@ export class SegmentedLog {
 
   /**
    * Reads and verifies entries of one segment, starting at `from`. Returns at least one, and stops at `entriesMax` or
-   * at `bytesMax` of commands. Returns none if `from` is no longer in the log. Errors: `damaged`.
+   * at `bytesMax` of commands. Returns none if `from` is no longer in the log, or if its file is lost.
+   * Errors: `damaged`.
    */
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     assert(from >= 1, 'The first entry has index 1');
@@ -154,26 +162,52 @@ export class SegmentedLog {
       const removalCountBefore = this.#removalCount;
       const entries = await this.#readSegment(from, bytesMax, entriesMax);
       // Entries were removed during the read. That is not damage, so read again.
-      if (removalCountBefore !== this.#removalCount) continue;
-      if (entries.length > 0) return entries;
+      if (removalCountBefore === this.#removalCount) return entries;
     }
   }
 
-  /** Whether all segment files are still at their paths, where the node looks for them after a restart. */
+  /** Whether a restart would find every entry, either in a segment or in a snapshot. */
   async hasAllFiles(): Promise<boolean> {
     for (;;) {
       const [openSegment, removalCountBefore] = [this.#openSegment, this.#removalCount];
       await this.#pendingInstall;
-      const closedSegments = [...this.#closedSegments];
-      const indexesOnDisk = new Set((await this.#disk.list(LOG_DIRECTORY)).map(parseSegmentName));
-      if (
-        closedSegments.every(({ firstIndex }) => indexesOnDisk.has(firstIndex)) &&
-        (await this.#openSegment.isStillAtPath())
-      )
+      if ((await this.findLastLostIndex()) === INDEX_ZERO && (await this.#hasFile(this.#openSegment.segment)))
         return true;
       // A file is missing. Check again if this log itself changed its segments during the check.
       if (openSegment === this.#openSegment && removalCountBefore === this.#removalCount) return false;
     }
+  }
+
+  /** Returns the last index before the open segment whose segment or snapshot is lost; 0 if there is none. */
+  async findLastLostIndex(): Promise<LogIndex> {
+    for (const segment of this.#closedSegments.toReversed())
+      if (!(await this.#hasFile(segment))) return segment.lastIndex;
+    const compactedIndex = logIndex(this.firstIndex - 1);
+    const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
+    return names.some((name) => (parseSnapshotName(name) ?? 0) >= compactedIndex) ? INDEX_ZERO : compactedIndex;
+  }
+
+  /**
+   * Writes a deleted open segment again, from its descriptor. Must not overlap a change of the log. Throws `damaged`
+   * if the directory has a segment that this log did not write, which may be somebody's only copy.
+   */
+  async restoreOpenSegment(): Promise<void> {
+    await this.#restoreDirectory();
+    await this.#requireOnlyOwnSegments();
+    const previous = this.#openSegment;
+    const { segment } = previous;
+    const frames = await previous.pread(0, segment.endOffset);
+    const isIntact = decodeEntries(frames).decodedBytes === segment.endOffset;
+    if (await previous.isStillAtPath()) {
+      if (!isIntact) throw createReplacedError(this.#directory, segment.path);
+      // The file may have been moved back, which is not durable yet.
+      return await this.#disk.fsyncDir(LOG_DIRECTORY);
+    }
+    // The file was overwritten too, so a snapshot must replace it, like a closed segment.
+    if (!isIntact) return await this.#rollSegment(logIndex(this.lastIndex + 1));
+    await replaceFile(this.#disk, segment.path, frames);
+    this.#openSegment = await OpenSegment.open(this.#disk, segment, this.#limits);
+    await previous.close();
   }
 
   /** Closes the files. `'cleanly'` first trims the preallocated space; `'as it is'` changes nothing on disk. */
@@ -182,9 +216,38 @@ export class SegmentedLog {
     else await this.#openSegment.close();
   }
 
+  /** A closed segment is recognized by its size. Its content is verified whenever it is read. */
+  async #hasFile(segment: Segment): Promise<boolean> {
+    const openSegment = this.#openSegment;
+    if (segment !== openSegment.segment) return (await this.#disk.stat(segment.path))?.bytes === segment.endOffset;
+    // A concurrent write may grow or trim the file.
+    const bytesBefore = openSegment.fileBytes;
+    const [isAtPath, stats] = await Promise.all([openSegment.isStillAtPath(), this.#disk.stat(segment.path)]);
+    return isAtPath && stats !== undefined && stats.bytes >= Math.min(bytesBefore, openSegment.fileBytes);
+  }
+
+  /** Creates the log directory if it was deleted. Throws if its file system or the data directory is gone. */
+  async #restoreDirectory(): Promise<void> {
+    const stats = await this.#disk.stat(LOG_DIRECTORY);
+    if ((stats ?? (await this.#disk.stat(ROOT_DIRECTORY)))?.device !== this.#device)
+      throw new RaftError('disk-failed', `${this.#directory}/${LOG_DIRECTORY} is no longer on its file system.`);
+    // No sync: the log stays incomplete until `restoreFiles`, which syncs the data directory.
+    if (stats === undefined) await this.#disk.mkdir(LOG_DIRECTORY);
+  }
+
+  async #requireOnlyOwnSegments(): Promise<void> {
+    const segments = [...this.#closedSegments, this.#openSegment.segment];
+    for (const index of (await this.#disk.list(LOG_DIRECTORY)).flatMap((name) => parseSegmentName(name) ?? [])) {
+      const segment = segments.find(({ firstIndex }) => firstIndex === index);
+      if (segment === undefined || !(await this.#hasFile(segment)))
+        throw createReplacedError(this.#directory, getSegmentPath(index));
+    }
+  }
+
   async #rollSegment(firstIndex: LogIndex): Promise<void> {
     const previous = this.#openSegment;
     await previous.trimDurably();
+    await this.#restoreDirectory();
     const next = await OpenSegment.create(this.#disk, firstIndex, this.#limits);
     this.#closedSegments.push(previous.segment);
     this.#openSegment = next;
@@ -193,18 +256,17 @@ export class SegmentedLog {
 
   async #dropOpenSegment(): Promise<void> {
     const dropped = this.#openSegment;
-    this.#openSegment = await OpenSegment.open(
-      this.#disk,
-      requirePresent(this.#closedSegments.at(-1), 'segment'),
-      this.#limits,
-    );
+    const previous = requirePresent(this.#closedSegments.at(-1), 'segment');
+    // Opening a lost segment would create an empty file in its place.
+    if (!(await this.#hasFile(previous))) throw createDamagedWhileRunningError(this.#directory, previous.path, 0);
+    this.#openSegment = await OpenSegment.open(this.#disk, previous, this.#limits);
     this.#closedSegments.pop();
     await dropped.close();
     await this.#disk.unlink(dropped.segment.path);
     await this.#disk.fsyncDir(LOG_DIRECTORY);
   }
 
-  /** Reads and verifies entries of one segment. Returns none if entries were removed during the read. */
+  /** Reads and verifies entries of one segment. Returns none if its file is lost, or entries were removed meanwhile. */
   async #readSegment(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     const segment = this.#findSegment(from);
     const startOffset = segment.getOffset(from);
@@ -222,6 +284,8 @@ export class SegmentedLog {
     const isExpected = (entry: Entry, position: number): boolean =>
       entry.index === from + position && entry.term === this.#terms.getTermAt(entry.index);
     if (entries.length === count && entries.every(isExpected)) return entries;
+    // A lost file must not stop the node, whose state in memory may be the last copy.
+    if (!(await this.#hasFile(segment))) return [];
     throw createDamagedWhileRunningError(this.#directory, segment.path, startOffset + validBytes);
   }
 
@@ -264,6 +328,10 @@ export class SegmentedLog {
       term = entry.term;
     }
   }
+}
+
+function createReplacedError(directory: string, path: string): RaftError {
+  return new RaftError('damaged', `${directory}/${path} is not what the node wrote. Move it out of its directory.`);
 }
 
 function createDamagedWhileRunningError(directory: string, path: string, offset: number): RaftError {

@@ -89,6 +89,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
     const disk = await make();
     const opened = await withLog(disk);
     await receive(opened, snapshotAt(100, 3), 'state 100');
+    await opened.snapshots.save(snapshotAt(25, 2), [], { kept: () => 2 });
     const checks: unknown[] = [];
     const unlink = disk.unlink.bind(disk);
     vi.spyOn(disk, 'unlink').mockImplementation(async (path) => {

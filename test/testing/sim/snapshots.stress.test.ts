@@ -91,7 +91,7 @@ it.each([1, 2])('a node catches up although the leader has lost %i of its two sn
   expect(await valueAt(late, 'key-9')).toBe('199');
 });
 
-it('an idle node replaces a deleted snapshot each time, but not if its log is incomplete', async () => {
+it('an idle node replaces a deleted snapshot each time, even if its log was deleted too', async () => {
   const { wait, list, remove } = await startIdleCluster();
   const replaceNewest = async () => {
     await remove((await list(SNAPSHOT_DIRECTORY)).at(-1));
@@ -101,7 +101,7 @@ it('an idle node replaces a deleted snapshot each time, but not if its log is in
 
   expect([await replaceNewest(), await replaceNewest()]).toEqual([2, 2]);
   await remove((await list(LOG_DIRECTORY)).at(-1));
-  expect(await replaceNewest()).toBe(1);
+  expect(await replaceNewest()).toBe(2);
 });
 
 it('an emptied snapshot does not displace the intact one before it', async () => {

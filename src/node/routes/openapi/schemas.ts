@@ -178,6 +178,8 @@ const serviceStats = object<ServiceStats>({
     freeBytes: nullable(integer),
     isAlmostFull: boolean,
     isLogLost: optional(boolean),
+    fileLosses: optional(integer),
+    restoreFailure: optional(string),
     failure: optional(string),
   }),
   state: optional(object({ bytes: integer, bytesMax: integer })),

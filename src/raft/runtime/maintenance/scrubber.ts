@@ -15,7 +15,7 @@ const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
   readonly core: Pick<CoreState, 'durableIndex'>;
-  readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'isFindable'>;
+  readonly store: Pick<LogStore, 'firstIndex' | 'read'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -63,9 +63,6 @@ export class Scrubber {
     const lastIndex = core.durableIndex;
     let nextIndex: LogIndex = store.firstIndex();
     while (nextIndex <= lastIndex) {
-      // Reading a deleted segment would stop the node, whose state in memory may be the last copy. Skip the other
-      // segments too: the node already reports its log as lost, and its next start checks what is left.
-      if ((await store.isFindable?.().catch(() => true)) === false) return;
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
       const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);

@@ -1,4 +1,4 @@
-import { toRaftError } from '../../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { DISK_RESERVE_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
@@ -46,6 +46,8 @@ export class Snapshotter {
   /** The index of the last snapshot saved here, which the core learns slightly later. */
   #savedIndex = INDEX_ZERO;
   #isSaving = false;
+  #lastSave: Promise<void> | undefined;
+  #isStopped = false;
   /** Set after a failed attempt. `takeIfDue` then does nothing until the next `checkSpace`. */
   #hasFailed = false;
   /** Set by `replaceNewest`, until a snapshot has been saved. */
@@ -108,25 +110,50 @@ export class Snapshotter {
 
   /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
-    const { core, applier, machine, logBytesMin } = this.#deps;
+    const { core, machine, logBytesMin } = this.#deps;
     if (this.#isSaving || this.#hasFailed || !machine.canSnapshot) return;
-    if (this.#needsReplacement) return void this.#takeSnapshot(false);
+    if (this.#needsReplacement) return this.#startSnapshot(false);
     const newLogBytes = this.#getLogBytesSinceSnapshot();
     if (newLogBytes === 0) return;
     const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
     if (newLogBytes < Math.min(intervalBytes, halfSpareBytes)) return;
-    // A joining node does not know the members until it has applied a configuration.
-    const hasMembers = applier.position.configuration.configuration.voters.length > 0;
-    if (!hasMembers || isSendingSnapshot(core)) return;
-    void this.#takeSnapshot(halfSpareBytes < intervalBytes);
+    if (!this.#hasMembers() || isSendingSnapshot(core)) return;
+    this.#startSnapshot(halfSpareBytes < intervalBytes);
   }
 
   /** Makes a snapshot due because the newest is damaged or missing, even if a peer was receiving it. */
   replaceNewest(): void {
     this.#needsReplacement = true;
     this.takeIfDue();
+  }
+
+  /** Saves a new snapshot in place of the lost entries up to `index`, or throws an error that says why it cannot. */
+  async replaceEntries(index: LogIndex): Promise<void> {
+    const { applier, machine } = this.#deps;
+    const createError = (reason: string) => new RaftError('damaged', `Entry ${index} is lost, and ${reason}.`);
+    if (!machine.canSnapshot) throw createError('the state machine does not support snapshots');
+    while (this.#isSaving) await this.#lastSave;
+    if (applier.position.index < index || !this.#hasMembers()) throw createError('the node has not caught up yet');
+    this.#needsReplacement = true;
+    this.#startSnapshot(false);
+    await this.#lastSave;
+    if (this.#needsReplacement) throw createError("no snapshot could be saved: see the node's output");
+  }
+
+  /** Records that the applier has stopped. The state no longer changes, so a last snapshot needs no copy or pauses. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** A joining node does not know the members until it has applied a configuration. */
+  #hasMembers(): boolean {
+    return this.#deps.applier.position.configuration.configuration.voters.length > 0;
+  }
+
+  #startSnapshot(isLowOnSpace: boolean): void {
+    this.#lastSave = this.#takeSnapshot(isLowOnSpace);
   }
 
   /** Returns the index of the snapshot that should be on disk, or zero if the node could not replace it right now. */
@@ -150,12 +177,12 @@ export class Snapshotter {
     try {
       const state = machine.snapshot();
       if (state === undefined) return;
-      const chunks = machine.isSnapshotBlocking ? await applier.copyBlockingSnapshot(state) : state;
+      const chunks = machine.isSnapshotBlocking && !this.#isStopped ? await applier.copyBlockingSnapshot(state) : state;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
         // How many snapshots to retain. A callback, because a peer may start receiving the old snapshot meanwhile.
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
-        pause: createPacer(clock),
+        ...(this.#isStopped ? {} : { pause: createPacer(clock) }),
       });
       this.#needsReplacement = false;
       this.#savedIndex = position.index;

@@ -1,7 +1,7 @@
 import { assert } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { nextInteger } from '../../../lib/prng.ts';
-import type { Disk, DiskFile } from '../../../raft/storage/disk.ts';
+import type { Disk, DiskFile, PathStats } from '../../../raft/storage/disk.ts';
 import { assertSameDirectory, ROOT_DIRECTORY, splitDiskPath } from '../../../raft/storage/disk-path.ts';
 import { FakeDirectory } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
@@ -55,6 +55,11 @@ export class MountedDisk implements Disk {
       return inode instanceof FakeDirectory ? inode.names : [];
     };
     return await this.#runOperation('list', directory, { effect });
+  }
+
+  async stat(path: string): Promise<PathStats | undefined> {
+    const inode = this.#device.find(path);
+    return inode && { bytes: inode instanceof FakeFileContent ? inode.size : 0, device: 0 };
   }
 
   async mkdir(directory: string): Promise<void> {

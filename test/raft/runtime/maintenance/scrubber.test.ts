@@ -26,18 +26,17 @@ async function scrubOnce({ core, store }: Pick<ScrubberDeps, 'core' | 'store'>):
   return onFailure.mock.calls.flat();
 }
 
-function scrubUnreadableLog(isFindable: () => Promise<boolean>): Promise<readonly unknown[]> {
-  const read = () => Promise.reject(new RaftError('damaged', 'The segment is damaged.'));
-  return scrubOnce({ core: { durableIndex: logIndex(1) }, store: { firstIndex: () => logIndex(1), isFindable, read } });
+function scrubWith(read: ScrubberDeps['store']['read']): Promise<readonly unknown[]> {
+  return scrubOnce({ core: { durableIndex: logIndex(1) }, store: { firstIndex: () => logIndex(1), read } });
 }
 
-it('a damaged log stops the node, even if its directory cannot be listed', async () => {
-  expect(await scrubUnreadableLog(async () => true)).toMatchObject([{ code: 'damaged' }]);
-  expect(await scrubUnreadableLog(() => Promise.reject(new Error('EMFILE')))).toMatchObject([{ code: 'damaged' }]);
+it('a damaged log stops the node', async () => {
+  const damage = new RaftError('damaged', 'The segment is damaged.');
+  expect(await scrubWith(() => Promise.reject(damage))).toEqual([damage]);
 });
 
 it('a deleted log does not stop the node, whose state may be the last copy', async () => {
-  expect(await scrubUnreadableLog(async () => false)).toEqual([]);
+  expect(await scrubWith(async () => [])).toEqual([]);
 });
 
 it('a pass reads the whole log and ends, even if entries keep arriving', async () => {
