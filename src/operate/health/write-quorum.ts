@@ -33,7 +33,9 @@ export function canAcknowledgeWrites(
 }
 
 function isDiskUnwritable({ stats: { disk, writingForMs } }: NodeReport): boolean {
-  return disk.isAlmostFull || disk.failure !== undefined || writingForMs >= CLIENT_TIMEOUT_MS;
+  return (
+    disk.isAlmostFull || disk.isLogLost === true || disk.failure !== undefined || writingForMs >= CLIENT_TIMEOUT_MS
+  );
 }
 
 /**

@@ -61,7 +61,7 @@ function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly O
   return [...ids].map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`).join(', ');
 }
 
-/** Whether a node's log file was deleted or replaced while the node was running. */
+/** Whether files that a node needs to restart were deleted or replaced while the node was running. */
 function hasLostLog({ report }: ObservedNode): boolean {
   return report?.stats.disk.isLogLost === true;
 }
@@ -77,9 +77,14 @@ export function markLostLogsAsDown(observation: Observation): Observation {
 export function findLostLogs({ nodes, membershipSource }: Observation): readonly Finding[] {
   const nodesWithoutLog = nodes.filter(hasLostLog);
   if (nodesWithoutLog.length === 0) return [];
-  const [log, was, its, stops] =
-    nodesWithoutLog.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
-  const message = `The ${log} of ${formatNodeNames(nodesWithoutLog)} ${was} deleted or replaced while ${nodesWithoutLog.length === 1 ? 'it was' : 'they were'} running. ${its} data will be lost when ${stops}.`;
+  const message = [
+    `Data files of ${formatNodeNames(nodesWithoutLog)} were deleted or replaced.`,
+    'A node cannot store writes until its files are back, and may lose its data if it stops.',
+    ...nodesWithoutLog.flatMap(({ name, report }) => {
+      const failure = report?.stats.disk.restoreFailure;
+      return failure === undefined ? [] : `On ${name}: ${failure}`;
+    }),
+  ].join(' ');
   const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
   const members = membershipSource?.members ?? [];
   // Without a majority of intact logs, the nodes that are down are needed too.

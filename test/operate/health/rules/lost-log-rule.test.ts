@@ -5,7 +5,7 @@ import { statsWith, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
-const lost = { stats: { disk: { ...statsWith().disk, isLogLost: true } } };
+const lost = { stats: { disk: { ...statsWith().disk, isLogLost: true, restoreFailure: 'No space left.' } } };
 
 /** The overview if the logs of these nodes were deleted. */
 function overviewWithout(...ids: readonly string[]) {
@@ -26,7 +26,7 @@ describe('a node whose log was deleted', () => {
           code: 'log-lost',
           nodes: ['node2'],
           message:
-            'The log of node2 was deleted or replaced while it was running. Its data will be lost when it stops.',
+            'Data files of node2 were deleted or replaced. A node cannot store writes until its files are back, and may lose its data if it stops. On node2: No space left.',
           suggestions: ['raft cluster stop node2 && raft cluster start node2   # copies the log from the others'],
         },
       ],
@@ -35,14 +35,13 @@ describe('a node whose log was deleted', () => {
 
   it('is one of a majority: a backup comes first', () => {
     expect(overviewWithout('1', '3')).toMatchObject({
-      canWrite: true,
+      canWrite: false,
       toleratedFailures: 0,
       problems: [
         {
           code: 'log-lost',
           nodes: ['node1', 'node3'],
-          message:
-            'The logs of node1 and node3 were deleted or replaced while they were running. Their data will be lost when they stop.',
+          message: expect.stringContaining('Data files of node1 and node3 were'),
           suggestions: [
             'raft snapshot save backup.snapshot   # before you stop any of them',
             'Then start a new cluster from the backup: raft snapshot restore --help',
