@@ -183,6 +183,31 @@ tests:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: [] }
 
   # Node a leads, hands over to b and restarts, then b to c, and c to a. Each is away for 20 seconds.
+  - name: two nodes lose their files, and one writes them again between two scrapes
+    interval: 5s
+    input_series:
+      - { series: 'raft_has_lost_files{job="kv", instance="a"}', values: 0x10 1x10 }
+      - { series: 'raft_has_lost_files{job="kv", instance="b"}', values: 0x21 }
+      - { series: 'raft_has_lost_files{job="kv", instance="c"}', values: 0x21 }
+      - { series: 'raft_file_losses_total{job="kv", instance="a"}', values: 0x10 1x10 }
+      - { series: 'raft_file_losses_total{job="kv", instance="b"}', values: 0x10 1x10 }
+      - { series: 'raft_file_losses_total{job="kv", instance="c"}', values: 0x21 }
+    alert_rule_test:
+      - eval_time: 90s
+        alertname: RaftFilesLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kv, instance: a }
+            exp_annotations:
+              summary: Data files of a are gone, so it does not count toward commits.
+              action: Run `raft status` before you stop any node.
+      - eval_time: 90s
+        alertname: RaftFilesRestored
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kv, instance: b }
+            exp_annotations:
+              summary: Data files of b were deleted or replaced in the last hour.
+              action: Find the cause, such as a cleanup job for *.log, and exclude the data directory from it.
+
   - name: a rolling restart raises no alert
     interval: 5s
     input_series:

@@ -26,6 +26,23 @@ groups:
           summary: The leader of {{ $labels.job }} has not heard from node {{ $labels.peer }} for 30 seconds.
           action: raft status
 
+      - alert: RaftFilesLost
+        expr: max by (job, instance) (raft_has_lost_files) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: Data files of {{ $labels.instance }} are gone, so it does not count toward commits.
+          action: Run `raft status` before you stop any node.
+
+      # A node usually writes its files again between two scrapes.
+      - alert: RaftFilesRestored
+        expr: max by (job, instance) (increase(raft_file_losses_total[1h]) > 0 unless raft_has_lost_files == 1)
+        labels:
+          severity: warning
+        annotations:
+          summary: Data files of {{ $labels.instance }} were deleted or replaced in the last hour.
+          action: Find the cause, such as a cleanup job for *.log, and exclude the data directory from it.
+
       - alert: RaftSlowDisk
         expr: histogram_quantile(0.5, sum by (job, instance, le) (rate(raft_disk_write_seconds_bucket[1m]))) > 0.04
         for: 1m

@@ -10,7 +10,7 @@ type Sample = readonly [value: number | null, labels?: Labels];
 
 /** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
 export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
-  const { totals, latencies, queues, peers, differences, disk, state, leases = 0, locks } = stats;
+  const { totals, latencies, queues, peers, differences, state, leases = 0, locks } = stats;
   // Label peers by address, which is how operators and Prometheus identify a node.
   const getPeerLabels = (id: string): Labels => {
     const url = status.members.find((member) => member.id === id)?.url;
@@ -25,8 +25,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
     renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
     renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [[status.lastApplied]]),
-    renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
-    renderGauge('raft_disk_free_bytes', 'Free disk space.', [[disk.freeBytes]]),
+    ...renderDiskMetrics(stats),
     renderGauge('raft_state_bytes', 'Estimated memory used by the state.', [[state?.bytes ?? null]]),
     renderGauge('raft_state_max_bytes', 'State size above which the leader accepts only deletes.', [
       [state?.bytesMax ?? null],
@@ -84,6 +83,17 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ]),
     ...renderProcessMetrics(stats),
   ].join('');
+}
+
+function renderDiskMetrics({ disk }: ServiceStats): readonly string[] {
+  return [
+    renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
+    renderGauge('raft_disk_free_bytes', 'Free disk space.', [[disk.freeBytes]]),
+    renderGauge('raft_has_lost_files', 'Whether files that a restart needs are gone.', [
+      [disk.isLogLost === true ? 1 : 0],
+    ]),
+    renderCounter('raft_file_losses_total', 'Times that data files were deleted or replaced.', disk.fileLosses ?? 0),
+  ];
 }
 
 /** Renders the standard `process_*` metrics, or nothing if the OS does not provide them. */
