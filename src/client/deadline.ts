@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import { OtherClusterError } from './transport/other-cluster-error.ts';
-import { type AttemptOutcome, GatewayError } from './transport/response-outcome.ts';
+import { type AttemptOutcome, isFromOutsider } from './transport/response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const TIMER_TOLERANCE_MS = 2;
@@ -120,7 +120,8 @@ export function createDeadlineError(
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
     ...(responseCounts === undefined ? [] : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
-  const obstacle = rejection ?? (lastError instanceof GatewayError ? lastError : undefined);
+  const wasTurnedAway = lastError !== undefined && (isFromOutsider(lastError) || lastError.code === 'not-permitted');
+  const obstacle = rejection ?? (wasTurnedAway ? lastError : undefined);
   const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   const shortfall = isMajorityMissing ? `, ${quorumSize} ${quorumSize === 1 ? 'is' : 'are'} needed` : '';
   return new RaftError(

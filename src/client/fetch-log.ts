@@ -2,12 +2,11 @@ import { concatBytes } from '../lib/bytes.ts';
 import { createNotUpgradedError, RaftError, toRaftError } from '../lib/errors.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
-import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { logIndex } from '../raft/model/brands.ts';
 import type { LogPage } from '../raft/service.ts';
 import { openStream, type StreamResponse } from './transport/http-stream.ts';
-import { createUnexpectedStatusError, createUnreachableError } from './transport/response-outcome.ts';
+import { createUnreachableError } from './transport/response-outcome.ts';
 
 export interface FetchedLog extends LogPage {
   /** The encoded entries, exactly as received. */
@@ -29,11 +28,10 @@ export async function fetchLog(agents: HttpAgents, { server, from, idleTimeoutMs
   const path = `${PATHS.log}?from=${from}`;
   try {
     const response = await openStream(agents, { server, path, headersTimeoutMs: idleTimeoutMs, idleTimeoutMs });
-    if (response.status === 200) return await readLogPage(response, from);
-    const error = parseErrorBody(await response.readBody()) ?? createUnexpectedStatusError(server, response.status);
-    throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
+    return await readLogPage(response, from);
   } catch (error) {
-    throw error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);
+    if (!(error instanceof RaftError)) throw createUnreachableError(server, toRaftError(error).message);
+    throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
   }
 }
 

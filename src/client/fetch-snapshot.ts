@@ -1,8 +1,8 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
-import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
+import { chooseCluster } from './cluster-choice.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
 import type { ClusterAccess } from './fetch-statuses.ts';
 import {
@@ -17,8 +17,9 @@ import {
 import { openStream } from './transport/http-stream.ts';
 import {
   classifyReadError,
-  createUnexpectedStatusError,
   createUnreachableError,
+  isFromOutsider,
+  StrangerError,
 } from './transport/response-outcome.ts';
 
 /** Timeout of a status request. A hung node delays the choice of a server by at most this much. */
@@ -34,25 +35,30 @@ export async function* fetchClusterSnapshot(
   { credentials, clusterId }: ClusterAccess,
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
-  const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
+  const cluster = new ExpectedCluster(clusterId);
+  const agents = new HttpAgents({}, credentials, cluster);
   const deadline = new Deadline(timeoutMs, undefined);
   const fetchReport = (server: string) =>
     fetchServerReport(agents, server, Math.min(STATUS_TIMEOUT_MS, deadline.getRemainingMs()));
   let memberUrls: readonly string[] = [];
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
-      const isFirstContact = agents.expectedCluster?.isKnown === false;
+      const isFirstContact = cluster.id === undefined;
       const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
-      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, graceMs);
+      const allReports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, graceMs);
+      const reports = chooseCluster(cluster, servers, allReports);
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
       throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
-      const server = chooseWriteServer(reports);
+      const server = chooseWriteServer(reports, memberUrls.length > 0);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
       const result = await requestSnapshot(agents, server, Math.min(timeoutMs / 2, deadline.getRemainingMs()));
-      return result instanceof RaftError ? classifyReadError(result) : { type: 'done', value: result };
+      if (!(result instanceof RaftError)) return { type: 'done', value: result };
+      return isFromOutsider(result) && memberUrls.length > 0
+        ? { type: 'again', error: result }
+        : classifyReadError(result);
     });
   } finally {
     agents.destroy();
@@ -89,15 +95,11 @@ async function requestSnapshot(
   try {
     const streamOptions = { server, path: PATHS.snapshot, headersTimeoutMs, idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS };
     const response = await openStream(agents, streamOptions);
-    if (response.status === 200) return wrapStreamErrors(response.readChunks(), server);
-    const { status } = response;
-    // A proxy responds with 5xx while its node is down.
-    const fallbackError =
-      status < 500
-        ? createUnexpectedStatusError(server, status)
-        : createUnreachableError(server, `HTTP status ${status}`);
-    return parseErrorBody(await response.readBody()) ?? fallbackError;
+    return wrapStreamErrors(response.readChunks(), server);
   } catch (error) {
+    // A proxy responds with 5xx while its node is down.
+    if (error instanceof StrangerError && error.status >= 500)
+      return createUnreachableError(server, `HTTP status ${error.status}`);
     return error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);
   }
 }

@@ -8,7 +8,6 @@ import {
   MEMBERSHIP_CHANGE_WAIT_MS_MAX,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
-import { parseErrorBody } from '../net/http/error-body.ts';
 import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
 import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
@@ -38,6 +37,8 @@ import {
   fitsOnOneLine,
   parseCommandsResponse,
 } from './protocol/command-lines.ts';
+import { parseNodeError } from './transport/response-outcome.ts';
+import { verifyResponse } from './transport/verify-response.ts';
 
 export interface HttpForwarderOptions {
   /** Returns the base URL of a member, if known. */
@@ -97,17 +98,12 @@ export class HttpForwarder implements Forwarder {
     return parseCommandResponse(response.headers, response.body);
   }
 
-  /** Errors: `unreachable`, `unsupported` if the leader does not support queries, and those that it returns. */
+  /** Errors: `unreachable`, and those that the leader returns. */
   async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const exchange = await this.#post(leader, { path: PATHS.query, body: query, signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return exchange.body;
-    throw (
-      parseErrorBody(exchange.body) ??
-      new RaftError('unsupported', `The leader ${leader} does not support queries: it runs another program.`, {
-        suggestions: ['raft kv get KEY --stale   # reads from this node'],
-      })
-    );
+    throw parseNodeError(exchange.body);
   }
 
   /** Errors: those of `RaftService.readIndex`. */
@@ -115,7 +111,7 @@ export class HttpForwarder implements Forwarder {
     const exchange = await this.#post(leader, { path: PATHS.readIndex, body: encodeUtf8(''), signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
-    throw parseErrorBody(exchange.body) ?? createLeaderUnreachableError(leader, `status ${exchange.status}`);
+    throw parseNodeError(exchange.body);
   }
 
   /** Errors: those of `RaftService.changeConfiguration`. */
@@ -141,9 +137,7 @@ export class HttpForwarder implements Forwarder {
       throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${exchange.reason}.`);
     }
     if (exchange.status === 200) return exchange;
-    const error = parseErrorBody(exchange.body);
-    if (error !== undefined) throw toCommandOutcomeError(`The leader ${leader}`, error);
-    throw createOutcomeUnknownError(`The leader ${leader} answered with status ${exchange.status}.`);
+    throw toCommandOutcomeError(`The leader ${leader}`, parseNodeError(exchange.body));
   }
 
   async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
@@ -157,10 +151,7 @@ export class HttpForwarder implements Forwarder {
       });
     }
     if (exchange.status === 200) return exchange.body;
-    throw (
-      parseErrorBody(exchange.body) ??
-      new RaftError('unsupported', `The leader ${leader} does not support this: it runs another program.`)
-    );
+    throw parseNodeError(exchange.body);
   }
 
   /** Closes all connections immediately. */
@@ -174,8 +165,9 @@ export class HttpForwarder implements Forwarder {
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
     const send =
       this.#options.exchange ?? ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
-    return send(url, {
-      timeoutMs: this.#options.timeouts.requestMs,
+    const { requestMs } = this.#options.timeouts;
+    const exchange = await send(url, {
+      timeoutMs: requestMs,
       ...request,
       method: 'POST',
       headers: {
@@ -188,6 +180,8 @@ export class HttpForwarder implements Forwarder {
       },
       responseBytesMax: RESPONSE_BYTES_MAX,
     });
+    const sent = { path: request.path, signal: request.signal, getRemainingMs: () => requestMs };
+    return verifyResponse(this.#options.clusterId, sent, exchange, (probe) => send(url, probe));
   }
 
   #getPool(url: string): Pool {

@@ -35,6 +35,7 @@ import type {
 } from '../raft/service.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
+import { chooseCluster, pinCluster } from './cluster-choice.ts';
 import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import { isTransientClusterError, type KvCallOptions } from './coordination/kv-connection.ts';
@@ -63,6 +64,7 @@ import {
   getFirstContactGraceMs,
   getHighestAppliedIndex,
   isOneCluster,
+  isRejection,
   listNodesBelowLevel,
   requireClientAccepted,
   type ServerReport,
@@ -79,6 +81,8 @@ import {
   classifyCommandResult,
   classifyQueryResult,
   classifySeriesResult,
+  createExchangeError,
+  isRefusal,
 } from './transport/response-outcome.ts';
 import type { UndiciConnections } from './transport/undici-connections.ts';
 import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
@@ -120,8 +124,11 @@ export function getClusterMachineName(client: RaftClient): string | undefined {
 
 export class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
+  readonly #cluster: ExpectedCluster;
   /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
   #memberUrls: readonly string[] = [];
+  /** The server that was last chosen for a request, if it had rejected the status request. */
+  #lastResortServer: string | undefined;
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
   readonly #commandAttemptTimeoutMs: number;
@@ -144,24 +151,25 @@ export class HttpClient extends Coordinator implements RaftClient {
    * that opened before an eviction, so this index is cleared, and fetched again, when the session is discarded.
    */
   #highestAppliedIndex: number | undefined;
-  /** The server that last completed a command, admin request or linearizable read. It gets the next such request. */
+  /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
   #cachedWriteServer: string | undefined;
 
   constructor(options: ClientOptions, openUndici?: (agents: HttpAgents) => UndiciConnections) {
     const bootMs = hasPreciseUptime() ? () => uptime() * 1_000 : undefined;
     super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials));
+    this.#cluster = new ExpectedCluster(options.clusterId);
     this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
       maxSockets: CLIENT_CONNECTIONS_MAX,
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
-    this.#agents = new HttpAgents(poolOptions, options.credentials, new ExpectedCluster(options.clusterId));
+    this.#agents = new HttpAgents(poolOptions, options.credentials, this.#cluster);
     this.#longPollAgents = new HttpAgents(
       { ...poolOptions, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
-      this.#agents.expectedCluster,
+      this.#cluster,
     );
     this.#undici = openUndici?.(this.#agents);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
@@ -237,7 +245,7 @@ export class HttpClient extends Coordinator implements RaftClient {
         : post());
       return consistency === 'stale'
         ? classifyQueryResult(server, exchange)
-        : this.#classifyAndCacheServer(server, () => classifyQueryResult(server, exchange));
+        : this.#classifyAndCacheServer(server, exchange, () => classifyQueryResult(server, exchange));
     });
   }
 
@@ -249,7 +257,8 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   async statusAll(): Promise<readonly ServerReport[]> {
-    return Promise.all(this.#servers.map((server) => this.#fetchReport(server, this.#statusTimeoutMs)));
+    const reports = await Promise.all(this.#servers.map((server) => this.#fetchReport(server, this.#statusTimeoutMs)));
+    return pinCluster(this.#cluster, this.#servers, reports);
   }
 
   async leader(options: CallOptions = {}): Promise<Leader> {
@@ -320,7 +329,7 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
-    const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
+    const client = { agents: this.#agents, cluster: this.#cluster, servers: this.#servers, timeoutMs: this.#timeoutMs };
     return watchChanges({ ...client, allowsBatches, closed: this.closed }, options);
   }
 
@@ -335,11 +344,12 @@ export class HttpClient extends Coordinator implements RaftClient {
     const body = encodeUtf8(JSON.stringify(json));
     const deadline = this.#createDeadline(options);
     return retryUntilDone(callKind, deadline, async () => {
-      const server = await this.#findWriteServer(deadline);
+      // Another program may have taken the cached server's address, and this request could not be repeated.
+      const server = await this.#surveyForWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
       const request = { path, body, timeoutMs: deadline.getRemainingMs() };
       const exchange = await postToServer(this.#agents, server, request, deadline);
-      return this.#classifyAndCacheServer(server, () => classifyAdminResult(server, exchange, parseResult));
+      return this.#classifyAndCacheServer(server, exchange, () => classifyAdminResult(server, exchange, parseResult));
     });
   }
 
@@ -356,7 +366,7 @@ export class HttpClient extends Coordinator implements RaftClient {
         const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
         if (attempt === undefined) return undefined;
         const { server, exchange } = attempt;
-        return this.#classifyAndCacheServer(server, () =>
+        return this.#classifyAndCacheServer(server, exchange, () =>
           attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
             this.#discardSession(session),
           ),
@@ -430,15 +440,29 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
-  #classifyAndCacheServer<T>(server: string, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
+  #classifyAndCacheServer<T>(
+    server: string,
+    exchange: ExchangeResult,
+    classify: () => AttemptOutcome<T>,
+  ): AttemptOutcome<T> {
     this.#cachedWriteServer = undefined;
+    // No other server is left to try.
+    if (exchange.type === 'failed' && isRefusal(exchange) && server === this.#lastResortServer)
+      throw createExchangeError(server, exchange);
     const outcome = classify();
     if (outcome.type === 'done') this.#cachedWriteServer = server;
     return outcome;
   }
 
   async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
-    return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
+    return this.#cachedWriteServer ?? (await this.#surveyForWriteServer(deadline));
+  }
+
+  async #surveyForWriteServer(deadline: Deadline): Promise<string | undefined> {
+    const reports = await this.#surveyCluster(deadline);
+    const server = chooseWriteServer(reports, this.#memberUrls.length > 0);
+    this.#lastResortServer = reports.find((report) => report.server === server && isRejection(report))?.server;
+    return server;
   }
 
   /**
@@ -470,7 +494,8 @@ export class HttpClient extends Coordinator implements RaftClient {
     const isFirstContact = !this.#isClusterSettled;
     const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const configuredReports = await surveyServers(this.#servers, fetchReport, graceMs);
+    const allReports = await surveyServers(this.#servers, fetchReport, graceMs);
+    const configuredReports = chooseCluster(this.#cluster, this.#servers, allReports);
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
     const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;

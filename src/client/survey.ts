@@ -11,12 +11,13 @@ import { findNewestConfigStatus, findNewestLeader } from './protocol/leadership.
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import { sendHttpRequest } from './transport/http-request.ts';
-import { OtherClusterError } from './transport/other-cluster-error.ts';
+import { OtherClusterError, UnconfirmedClusterError } from './transport/other-cluster-error.ts';
 import {
   classifyProbeFailure,
   createAllDownError,
   createExchangeError,
   createUnexpectedStatusError,
+  isFromOutsider,
 } from './transport/response-outcome.ts';
 
 /** The response of one server to a status request. */
@@ -59,7 +60,10 @@ export function surveyServers(
     for (const server of servers) {
       void fetchReport(server).then((report) => {
         reports.push(report);
-        const responderCount = reports.filter(({ type }) => type !== 'silent').length;
+        // A new client, which sets `graceMs`, needs the statuses to choose its cluster.
+        const responderCount = reports.filter(({ type }) =>
+          graceMs > 0 ? type === 'status' : type !== 'silent',
+        ).length;
         const canResolveEarly = responderCount * 2 > servers.length && findLeaderReport(reports) !== undefined;
         if (reports.length === servers.length || (canResolveEarly && graceMs === 0)) finish();
         else if (canResolveEarly) graceTimer ??= setTimeout(finish, graceMs);
@@ -107,7 +111,7 @@ export function findClientRejection(
   const errors = reports.flatMap((report) => (report.type === 'no-status' ? report.error : []));
   // Unlike `REJECTION_CODES`, this leaves out `unsupported`: a proxy may reach its node later.
   const rejections = errors.filter(({ code }) => code === 'not-permitted' || code === 'configuration');
-  const [error] = rejections;
+  const error = rejections[0] ?? errors.find((each) => each instanceof UnconfirmedClusterError);
   return error && { error, isFinal: rejections.length * 2 > reports.length };
 }
 
@@ -121,7 +125,7 @@ export function requireClientAccepted(reports: readonly ServerReport[]): readonl
 /** Throws if the servers that the user specified belong to different clusters. */
 export function assertOneCluster(reports: readonly ServerReport[]): void {
   const otherClusterReport = reports.find(isFromOtherCluster);
-  const sameClusterReport = reports.find(({ type }) => type === 'status');
+  const sameClusterReport = reports.find((report) => report.type === 'status' || isUnconfirmed(report));
   if (sameClusterReport !== undefined && otherClusterReport !== undefined)
     throw new RaftError(
       'configuration',
@@ -137,6 +141,21 @@ export function isOneCluster(reports: readonly ServerReport[]): boolean {
 
 function isFromOtherCluster(report: ServerReport): report is Extract<ServerReport, { type: 'no-status' }> {
   return report.type === 'no-status' && report.error instanceof OtherClusterError;
+}
+
+function isUnconfirmed(report: ServerReport): boolean {
+  return report.type === 'no-status' && report.error instanceof UnconfirmedClusterError;
+}
+
+/** Replaces the status of a node of another cluster with an error. */
+export function rejectOtherCluster(report: ServerReport, clusterId: string | undefined): ServerReport {
+  if (report.type !== 'status' || clusterId === undefined || report.status.clusterId === clusterId) return report;
+  const { server, status } = report;
+  return {
+    server,
+    type: 'no-status',
+    error: new OtherClusterError(server, `it belongs to cluster ${status.clusterId}`),
+  };
 }
 
 /**
@@ -165,8 +184,8 @@ export function computeResponseCounts(
 /** Authentication failed, the node belongs to another cluster, or another program responded, such as a proxy. */
 const REJECTION_CODES: ReadonlySet<RaftErrorCode> = new Set(['not-permitted', 'configuration', 'unsupported']);
 
-function isRejection(report: ServerReport): boolean {
-  return report.type === 'no-status' && REJECTION_CODES.has(report.error.code);
+export function isRejection(report: ServerReport): boolean {
+  return report.type === 'no-status' && (REJECTION_CODES.has(report.error.code) || isUnconfirmed(report));
 }
 
 /** Returns one key per responding node: its id, or its address if it sent no status. */
@@ -189,18 +208,19 @@ export function findLeaderUrl(reports: readonly ServerReport[]): string | undefi
 
 /**
  * Chooses the server for commands and linearizable reads: the leader, or else a node that can forward to it. Returns
- * undefined if the client should wait and survey again.
+ * undefined if the client should wait and survey again. `hasFoundCluster` is whether any survey has returned a status.
  */
-export function chooseWriteServer(reports: readonly ServerReport[]): string | undefined {
+export function chooseWriteServer(reports: readonly ServerReport[], hasFoundCluster: boolean): string | undefined {
   const leaderOrForwarder =
     findLeaderReport(reports) ?? reports.find((report) => report.type === 'status' && report.status.leaderId !== null);
   if (leaderOrForwarder !== undefined) return leaderOrForwarder.server;
-  // A request to a server that rejects this client surfaces its error, but also ends the wait for an election.
-  const rejections = reports.filter(isRejection);
+  if (reports.some(isUnconfirmed)) return undefined;
+  // A request to a server that rejects this client surfaces its error, but also ends the wait for an election. A new
+  // client also tries another program, which may be a proxy that blocks only the status.
+  const rejections = reports.filter((report) => report.type === 'no-status').filter(isRejection);
   const areOthersDown = reports.every((report) => isRejection(report) || isDown(report));
-  if (rejections.length * 2 > reports.length || areOthersDown) return rejections[0]?.server;
-  // A node that was starting may be ready by now.
-  return reports.find((report) => report.type === 'no-status' && !isRejection(report))?.server;
+  if (rejections.length * 2 <= reports.length && !areOthersDown) return undefined;
+  return rejections.find(({ error }) => !hasFoundCluster || !isFromOutsider(error))?.server;
 }
 
 /** Returns the highest applied index that any server reported, or 0. A new session sends it as its `openedAt`. */
@@ -242,14 +262,14 @@ export async function fetchServerReport(
   if (exchange.type === 'failed') {
     const error = createExchangeError(server, exchange);
     const { type } = classifyProbeFailure(server, exchange);
-    // The server did respond if TLS rejected a certificate (`forbidden`), or if it belongs to another cluster.
-    if (type === 'forbidden' || exchange.cause === 'cluster') return { server, type: 'no-status', error };
+    // The server did respond if TLS rejected a certificate (`forbidden`), or if it is not a node of this cluster.
+    if (type === 'forbidden' || isFromOutsider(error)) return { server, type: 'no-status', error };
     // A server may be up if it accepted the connection (`silent`), did not speak HTTP (`stranger`), or timed out.
     const isRefused = type !== 'silent' && type !== 'stranger' && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }
   const status = exchange.status === 200 ? parseNodeStatus(tryParseJsonBytes(exchange.body)) : undefined;
-  if (status !== undefined) return { server, type: 'status', status };
+  if (status !== undefined) return rejectOtherCluster({ server, type: 'status', status }, agents.expectedCluster?.id);
   const error = parseErrorBody(exchange.body) ?? createUnexpectedStatusError(server, exchange.status);
   return { server, type: 'no-status', error };
 }

@@ -5,19 +5,21 @@ import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { HttpAgents } from '../net/http/agents.ts';
+import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
-import { PATHS } from '../net/http/paths.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
+import { chooseCluster } from './cluster-choice.ts';
 import { createDeadlineError } from './deadline.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
-import { fetchServerReport, findReportedMemberUrls } from './survey.ts';
+import { fetchServerReport, findReportedMemberUrls, getFirstContactGraceMs, surveyServers } from './survey.ts';
 import { openStream, type StreamResponse } from './transport/http-stream.ts';
 import { OtherClusterError } from './transport/other-cluster-error.ts';
 import {
   createAllDownError,
   createUnexpectedStatusError,
   createUnreachableError,
+  StrangerError,
 } from './transport/response-outcome.ts';
 
 export type WatchTarget =
@@ -51,6 +53,7 @@ export type WatchNotice =
 /** The parts of a client that a watch uses. */
 export interface WatchClientContext {
   readonly agents: HttpAgents;
+  readonly cluster: ExpectedCluster;
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
@@ -128,11 +131,33 @@ class ResumableWatch {
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
     while (!this.#signal.aborted) {
       const server = this.#chooseServer();
-      const failure = yield* this.#watchServer(server);
+      const failure = (await this.#chooseCluster(server)) ?? (yield* this.#watchServer(server));
       if (this.#signal.aborted) return;
       if (failure.error.code === 'no-leader' && this.#memberUrls.length === 0) await this.#fetchMemberUrls(server);
       await this.#handleServerFailure(failure);
     }
+  }
+
+  /** Chooses the cluster if the client has none yet. Returns a failure if `server` may be a node of another one. */
+  async #chooseCluster(server: string): Promise<ServerFailure | undefined> {
+    const { agents, cluster, servers } = this.#client;
+    if (cluster.id !== undefined || servers.length === 1 || !servers.includes(server)) return undefined;
+    // If a server hangs, there must be time left to start the watch on another one.
+    const timeoutMs = Math.min(this.#getAttemptTimeoutMs(), this.#timeoutMs / 2);
+    const fetchReport = (each: string) => fetchServerReport(agents, each, timeoutMs, this.#signal);
+    const reports = await surveyServers(servers, fetchReport, getFirstContactGraceMs(timeoutMs));
+    const report = chooseCluster(cluster, servers, reports).find((each) => each.server === server);
+    if (report?.type === 'silent') return { ...report, reportedBy: 'client' };
+    if (cluster.id !== undefined) return undefined;
+    if (report?.type !== 'no-status') return toServerFailure(server, new Error('it returned no status'));
+    // A proxy may block only the status.
+    return report.error instanceof StrangerError ? undefined : toServerFailure(server, report.error);
+  }
+
+  #getAttemptTimeoutMs(): number {
+    const remainingMs =
+      this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
+    return Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs));
   }
 
   /** Reads the member URLs from a server's status: a server without a leader rejects a watch before any heartbeat. */
@@ -160,10 +185,12 @@ class ResumableWatch {
     let response: StreamResponse | undefined;
     try {
       response = await this.#openWatchStream(server);
-      if (response.status !== 200) return toResponseFailure(server, response.status, await response.readBody());
+      // Even without a survey, the watch must still resume on the cluster that it started on.
+      const clusterId = response.headers[HEADERS.clusterId];
+      if (typeof clusterId === 'string') this.#client.cluster.pin(clusterId);
       return yield* this.#readEvents(server, response);
     } catch (error) {
-      return toConnectionFailure(server, error);
+      return toServerFailure(server, error);
     } finally {
       response?.close();
     }
@@ -174,12 +201,10 @@ class ResumableWatch {
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
     // `together` lets the server send several changes with the same index (one transaction).
     if (this.#client.allowsBatches) query.set('together', 'true');
-    const remainingMs =
-      this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,
-      headersTimeoutMs: Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs)),
+      headersTimeoutMs: this.#getAttemptTimeoutMs(),
       idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
       signal: this.#signal,
     });
@@ -190,8 +215,7 @@ class ResumableWatch {
     const entryChanges: WatchEvent[] = [];
     for await (const text of response.readLines()) {
       const line = tryParseJsonBytes(encodeUtf8(text));
-      if (!isWatchLine(line))
-        return { server, error: createUnexpectedStatusError(server, response.status), reportedBy: 'client' };
+      if (!isWatchLine(line)) return toServerFailure(server, createUnexpectedStatusError(server, 200));
       switch (line.type) {
         case 'put':
         case 'delete':
@@ -211,7 +235,7 @@ class ResumableWatch {
           continue;
         }
         case 'error':
-          return toResponseFailure(server, response.status, encodeUtf8(text));
+          return toServerFailure(server, parseErrorBody(encodeUtf8(text)) ?? createUnexpectedStatusError(server, 200));
         default:
           // Newer versions may send other types of lines.
           break;
@@ -219,7 +243,7 @@ class ResumableWatch {
       lastFreshAtMs = performance.now();
       this.#lastProgressAtMs = lastFreshAtMs;
     }
-    return toConnectionFailure(server, new Error('it closed the watch'));
+    return toServerFailure(server, new Error('it closed the watch'));
   }
 
   /** Appends a change to `entryChanges`. After the entry's last change, empties the buffer and returns its content. */
@@ -339,15 +363,8 @@ function buildWatchQuery({ key, prefix }: WatchOptions, from: number | undefined
   return new URLSearchParams(key === undefined ? { prefix: keyOrPrefix } : { key: keyOrPrefix });
 }
 
-function toResponseFailure(server: string, status: number, body: Uint8Array): ServerFailure {
-  const error = parseErrorBody(body);
-  return error === undefined
-    ? { server, error: createUnexpectedStatusError(server, status), reportedBy: 'client' }
-    : { server, error, reportedBy: 'node' };
-}
-
-function toConnectionFailure(server: string, error: unknown): ServerFailure {
-  // A `RaftError` here means a TLS failure, or that the server belongs to another cluster.
+function toServerFailure(server: string, error: unknown): ServerFailure {
+  if (error instanceof StrangerError) return { server, error, reportedBy: 'client' };
   if (error instanceof RaftError) return { server, error, reportedBy: 'node' };
   const code = getSystemErrorCode(error);
   const reason = getErrorMessage(error) || (code ?? 'the connection failed');

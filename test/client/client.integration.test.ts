@@ -204,7 +204,7 @@ describe('a command', () => {
     const hanging = await startServer((request, response) => {
       if (request.url !== '/raft/status' || !isFirst) return;
       isFirst = false;
-      response.end(JSON.stringify({ ...IDLE_STATUS, role: 'leader', term: 2 }));
+      response.end(JSON.stringify({ ...IDLE_STATUS, clusterId: 'cluster-a', role: 'leader', term: 2 }));
     });
     // Without another leader it would wait there until the end.
     const client = clientOf([hanging, ...nodes], PATIENCE_MS, { serverTimeoutMs: PATIENCE_MS });
@@ -298,7 +298,7 @@ describe('a query', () => {
     let isFirst = true;
     const dying = await startServer((request, response) => {
       if (request.url === '/raft/status' && isFirst) {
-        response.end(JSON.stringify({ ...IDLE_STATUS, role: 'leader', term: 9 }));
+        response.end(JSON.stringify({ ...IDLE_STATUS, clusterId: 'cluster-a', role: 'leader', term: 9 }));
         return;
       }
       isFirst = false;
@@ -324,7 +324,8 @@ describe('a query', () => {
 
   it('takes no answer without end', async () => {
     const endless = await startServer((request, response) => {
-      if (request.url === '/raft/status') response.end(JSON.stringify({ ...IDLE_STATUS, role: 'leader' }));
+      if (request.url === '/raft/status')
+        response.end(JSON.stringify({ ...IDLE_STATUS, clusterId: 'cluster-a', role: 'leader' }));
       else response.end(Buffer.alloc(RESPONSE_BYTES_MAX + 1));
     });
     await expect(clientOf([endless]).query(encodeUtf8('q'))).rejects.toMatchObject({ code: 'too-large' });

@@ -217,8 +217,9 @@ describe('a request that a follower forwards to the leader', () => {
     }
   });
 
-  it('is a query that an original does not know', async () => {
-    const forward = await forwardTo(answer(404, '404 page not found\n'));
-    await expect(forward.query(LEADER, QUERY, signal)).rejects.toMatchObject({ code: 'unsupported' });
+  it.each([200, 404, 504])('is not answered by another program that responds with %i', async (status) => {
+    const forward = await forwardTo(answer(status, 'ok', { 'content-type': 'text/plain; charset=utf-8' }));
+    await expect(forward.query(LEADER, QUERY, signal)).rejects.toMatchObject({ code: 'unreachable' });
+    await expect(forward.transferLeadership(LEADER, null, signal)).rejects.toMatchObject({ code: 'outcome-unknown' });
   });
 });

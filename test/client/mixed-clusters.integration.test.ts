@@ -28,7 +28,7 @@ it('a new client refuses servers of different clusters, however often it is retr
 it('a new client waits for a slower server before it writes to the majority', async () => {
   // The delay only puts this response last. The test passes with any delay, because the client's wait never expires.
   const slow = createServer((_, response) => {
-    void delay(200).then(() => response.writeHead(200, { 'raft-cluster-id': 'cluster-b' }).end('{}'));
+    void delay(200).then(() => response.end(JSON.stringify({ ...IDLE_STATUS, clusterId: 'cluster-b' })));
   }).listen(0, '127.0.0.1');
   await once(slow, 'listening');
   closing.push(() => slow.close());

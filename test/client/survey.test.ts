@@ -134,15 +134,15 @@ describe('servers that refuse this client', () => {
     it('gets no request while the others may elect a leader', () => {
       const starting = atC(refusing(new RaftError('stopping', 'This node is starting.')));
 
-      expect(chooseWriteServer([electing, rejecting])).toBeUndefined();
-      expect(chooseWriteServer([electing, rejecting, down])).toBeUndefined();
-      expect(chooseWriteServer([paused, rejecting, down])).toBeUndefined();
-      expect(chooseWriteServer([electing, rejecting, starting])).toBe('http://c');
+      expect(chooseWriteServer([electing, rejecting], false)).toBeUndefined();
+      expect(chooseWriteServer([electing, rejecting, down], false)).toBeUndefined();
+      expect(chooseWriteServer([paused, rejecting, down], false)).toBeUndefined();
+      expect(chooseWriteServer([electing, rejecting, starting], false)).toBeUndefined();
     });
 
     it('gets the request, to surface its error, if most reject the client or the others are down', () => {
-      expect(chooseWriteServer([electing, rejecting, atC(rejecting)])).toBe('http://b');
-      expect(chooseWriteServer([silent('http://a'), rejecting, down])).toBe('http://b');
+      expect(chooseWriteServer([electing, rejecting, atC(rejecting)], false)).toBe('http://b');
+      expect(chooseWriteServer([silent('http://a'), rejecting, down], false)).toBe('http://b');
     });
   });
 

@@ -5,9 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { ExpectedCluster } from '../../net/http/agents.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ClientOptions } from '../client-types.ts';
+import { chooseCluster } from '../cluster-choice.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
 import { NodeProbe } from '../node-probe.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
@@ -21,7 +23,7 @@ export interface ClusterEndpoints {
   readonly servers: readonly string[];
   /** The nodes that the directory of a local cluster lists; undefined if the cluster was given by its addresses. */
   readonly localCluster: { readonly nodes: readonly KnownNode[] } | undefined;
-  /** The expected cluster id. Default: the cluster id of the first node that responds. */
+  /** The expected cluster id. Default: the cluster that at least half of `servers` belong to. */
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
@@ -169,12 +171,13 @@ async function fetchAllReports({
   servers: urls,
   ...connectionOptions
 }: ClusterEndpoints): Promise<readonly ServerReport[]> {
-  const configuredReports = await fetchServerReports(urls, connectionOptions);
+  const cluster = new ExpectedCluster(connectionOptions.clusterId);
+  const configuredReports = chooseCluster(cluster, urls, await fetchServerReports(urls, connectionOptions));
   if (connectionOptions.clusterId === undefined) assertOneCluster(configuredReports);
   const statuses = collectStatuses(configuredReports);
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
-  const clusterId = statuses[0]?.clusterId;
+  const clusterId = cluster.id;
   return [...configuredReports, ...(await fetchServerReports([...otherUrls], { ...connectionOptions, clusterId }))];
 }
 

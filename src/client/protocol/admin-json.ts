@@ -97,9 +97,10 @@ export function parseReservationRequest(body: Uint8Array): ReservationRequest {
 export function parseReservationResponse(body: Uint8Array): ReservationResult {
   const json = tryParseJsonBytes(body);
   const index = getField(json, 'index');
+  if (index !== null && !isWholeNumber(index)) throw createNotRaftNodeError();
   const parseIds = (name: string) => [getField(json, name) ?? []].flat().map(String);
   return {
-    index: typeof index === 'number' ? index : null,
+    index,
     reserved: parseIds('reserved'),
     unready: parseIds('unready'),
   };
@@ -153,7 +154,9 @@ function parseExpectedIndex(json: unknown): LogIndex | null {
 }
 
 function createNotRaftNodeError(): RaftError {
-  return new RaftError('unsupported', 'The response is not from a Raft node.', { suggestions: ['Check the address.'] });
+  return new RaftError('outcome-unknown', 'The response is not from a Raft node. The request may still take effect.', {
+    suggestions: ['Check the address.'],
+  });
 }
 
 function createBadRequestError(message: string): RaftError {

@@ -33,7 +33,7 @@ const BATCH_CALLS_MAX = 32;
 /** Well below one socket read: a node's HTTP fast path serves a request only if it arrives in a single read. */
 const BATCH_BYTES_MAX = 32 * 1024;
 
-/** The statuses with which a proxy or an older node refuses the batch endpoint. No call of the batch has run. */
+/** The statuses with which a proxy or an older node refuses the batch endpoint. */
 const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
 
 /** After a server refuses a batch, its calls go alone for this long. The server may have been upgraded by then. */
@@ -125,15 +125,24 @@ export class CallBatcher {
     };
     const exchange = await this.#postAndCount(server, request, cancellation?.signal);
     for (const cleanUp of cleanups) cleanUp();
-    const isRefused = exchange.type === 'answered' && REFUSED_PATH_STATUSES.has(exchange.status);
+    const isRefused = REFUSED_PATH_STATUSES.has(exchange.status ?? 0);
     if (isRefused) this.#refusal = { server, untilMs: this.#clock.nowMs() + REFUSAL_PAUSE_MS };
     const results = isRefused ? [] : splitBatchResult(exchange, batch.length);
     const elapsedMs = this.#clock.nowMs() - startedAtMs;
     for (const [position, pending] of batch.entries()) {
       if (abandoned.has(pending)) continue;
       const { call, resolve } = pending;
-      resolve(results[position] ?? this.#sendAlone({ ...call, timeoutMs: Math.max(1, call.timeoutMs - elapsedMs) }));
+      resolve(
+        results[position] ??
+          this.#resendAlone({ ...call, timeoutMs: Math.max(1, call.timeoutMs - elapsedMs) }, exchange),
+      );
     }
+  }
+
+  /** Unlike a node's refusal of a batch, a proxy's does not prove that no call has run. Only a success removes the doubt. */
+  async #resendAlone(call: Call, batchResult: ExchangeResult): Promise<ExchangeResult> {
+    const result = await this.#sendAlone(call);
+    return batchResult.type === 'failed' && result.status !== 200 ? batchResult : result;
   }
 
   /** Calls `abandon` at a call's own timeout or abort signal. Returns cleanup functions. */

@@ -2,16 +2,28 @@ import { type ClientRequest, type IncomingMessage, request as openRequest } from
 import { isIP, type Socket } from 'node:net';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
-import type { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
+import type { HttpAgents } from '../../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
 import { describeTlsError } from '../../net/http/tls-problem.ts';
+import { verifyResponse } from './verify-response.ts';
+
+type Agents = Pick<HttpAgents, 'findAgent' | 'expectedCluster'>;
 
 /** Sends one request with `node:http`. The CLI avoids undici, because loading it takes longer than most commands. */
-export function sendHttpRequest(
-  agents: Pick<HttpAgents, 'findAgent' | 'expectedCluster'>,
+export async function sendHttpRequest(
+  agents: Agents,
   server: string,
   options: ExchangeRequest,
 ): Promise<ExchangeResult> {
+  const send = (request: ExchangeRequest) => sendUnverified(agents, server, request);
+  if (agents.expectedCluster === undefined) return await send(options);
+  const deadlineMs = performance.now() + options.timeoutMs;
+  const request = { ...options, getRemainingMs: () => deadlineMs - performance.now() };
+  return await verifyResponse(agents.expectedCluster.id, request, await send(options), send);
+}
+
+/** Like `sendHttpRequest`, but returns the response of any program. */
+export function sendUnverified(agents: Agents, server: string, options: ExchangeRequest): Promise<ExchangeResult> {
   const { method, headers, body } = options;
   const agent = agents.findAgent(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE_FAILURE);
@@ -26,7 +38,7 @@ export function sendHttpRequest(
     // The URL may be invalid, because it can come from another node's response.
     return Promise.resolve({ type: 'failed', sent: false, cause: 'connection', reason: String(error) });
   }
-  return sendAndAwaitResponse(request, options, agents.expectedCluster);
+  return sendAndAwaitResponse(request, options);
 }
 
 const NO_CERTIFICATE_FAILURE: ExchangeResult = {
@@ -36,11 +48,7 @@ const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS)',
 };
 
-function sendAndAwaitResponse(
-  request: ClientRequest,
-  options: ExchangeRequest,
-  expectedCluster: ExpectedCluster | undefined,
-): Promise<ExchangeResult> {
+function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     // Whether the server may have received the request.
     let sent = false;
@@ -81,13 +89,7 @@ function sendAndAwaitResponse(
         toFailureCode(error),
       );
     });
-    request.once('response', (response) => {
-      const otherClusterId = expectedCluster?.findOtherClusterId(response.headers);
-      if (otherClusterId === undefined) return readResponseBody(response, options.responseBytesMax, settle, fail);
-      // A node of another cluster rejects the request without executing it, so the request counts as not sent.
-      sent = false;
-      fail('cluster', `it belongs to cluster ${otherClusterId}`);
-    });
+    request.once('response', (response) => readResponseBody(response, options.responseBytesMax, settle, fail));
     request.end(body);
     if (signal?.aborted === true) onAbort();
   });

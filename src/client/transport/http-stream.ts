@@ -1,11 +1,12 @@
 import { type IncomingMessage, request as openRequest } from 'node:http';
 import { TextDecoder } from 'node:util';
-import { concatBytes } from '../../lib/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import { describeTlsError } from '../../net/http/tls-problem.ts';
-import { OtherClusterError } from './other-cluster-error.ts';
-import { createTlsConnectError } from './response-outcome.ts';
+import { sendUnverified } from './http-request.ts';
+import { createExchangeError, createTlsConnectError, parseNodeError } from './response-outcome.ts';
+import { verifyResponse } from './verify-response.ts';
 
 export interface StreamOptions {
   readonly server: string;
@@ -17,10 +18,7 @@ export interface StreamOptions {
 }
 
 export interface StreamResponse {
-  readonly status: number;
   readonly headers: IncomingMessage['headers'];
-  /** Reads the complete body. Meant for error responses. */
-  readBody(): Promise<Uint8Array>;
   /** Yields the lines of the body as they arrive. Throws if the connection breaks or is idle for too long. */
   readLines(): AsyncIterable<string>;
   /** Yields the bytes of the body as they arrive. Throws if the connection breaks or is idle for too long. */
@@ -28,9 +26,38 @@ export interface StreamResponse {
   close(): void;
 }
 
-/** Sends a GET request, and resolves when the response headers arrive. */
-export function openStream(agents: HttpAgents, options: StreamOptions): Promise<StreamResponse> {
-  const { server, path, headersTimeoutMs, idleTimeoutMs, signal } = options;
+/**
+ * Sends a GET request, and resolves when a node of the cluster accepts it. Throws a `RaftError` for any other response,
+ * and for a TLS failure.
+ */
+export async function openStream(agents: HttpAgents, options: StreamOptions): Promise<StreamResponse> {
+  const { server, idleTimeoutMs } = options;
+  const deadlineMs = performance.now() + options.headersTimeoutMs;
+  const request = { ...options, getRemainingMs: () => deadlineMs - performance.now() };
+  const response = await requestHeaders(agents, options);
+  const { statusCode: status = 0, headers } = response;
+  const body = status === 200 ? EMPTY_BYTES : await bufferBody(response, idleTimeoutMs);
+  const exchange = await verifyResponse(
+    agents.expectedCluster?.id,
+    request,
+    { type: 'answered', status, headers, body },
+    (probe) => sendUnverified(agents, server, probe),
+  );
+  if (exchange.type === 'failed') {
+    response.destroy();
+    throw createExchangeError(server, exchange);
+  }
+  if (status !== 200) throw parseNodeError(body);
+  return {
+    headers,
+    readLines: () => streamLines(response, idleTimeoutMs),
+    readChunks: () => streamChunks(response, idleTimeoutMs),
+    close: () => response.destroy(),
+  };
+}
+
+function requestHeaders(agents: HttpAgents, options: StreamOptions): Promise<IncomingMessage> {
+  const { server, path, headersTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     const agent = agents.findAgent(server);
     if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
@@ -46,21 +73,9 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
     });
     request.once('response', (response) => {
       clearTimeout(timer);
-      const otherClusterId = agents.expectedCluster?.findOtherClusterId(response.headers);
-      if (otherClusterId !== undefined) {
-        request.destroy();
-        return reject(new OtherClusterError(server, `it belongs to cluster ${otherClusterId}`));
-      }
       // The read methods report errors. This listener only prevents a crash while nobody is reading.
       response.on('error', () => {});
-      resolve({
-        status: response.statusCode ?? 0,
-        headers: response.headers,
-        readBody: () => bufferBody(response, idleTimeoutMs),
-        readLines: () => streamLines(response, idleTimeoutMs),
-        readChunks: () => streamChunks(response, idleTimeoutMs),
-        close: () => response.destroy(),
-      });
+      resolve(response);
     });
     request.end();
   });

@@ -15,3 +15,13 @@ export class OtherClusterError extends RaftError {
     this.server = server;
   }
 }
+
+/** The node at an address may belong to another cluster: too few of the client's other addresses confirm its cluster. */
+export class UnconfirmedClusterError extends RaftError {
+  constructor(server: string) {
+    super(
+      'unreachable',
+      `${server} may belong to another cluster: most of the given addresses are not among its members. To use it, specify only that address.`,
+    );
+  }
+}

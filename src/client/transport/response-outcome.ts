@@ -12,8 +12,17 @@ import { parseCommandsResponse } from '../protocol/command-lines.ts';
 import type { NodeProbeFailure } from '../protocol/probe-result.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 
-/** A proxy has answered in place of a node that it could not reach. */
-export class GatewayError extends RaftError {}
+/** A program other than a node has responded, such as a proxy that cannot reach its node. */
+export class StrangerError extends RaftError {
+  readonly status: number;
+
+  constructor(status: number, message: string, suggestion: string) {
+    super('unsupported', message, { suggestions: [suggestion] });
+    this.status = status;
+  }
+}
+
+type ExchangeFailure = Extract<ExchangeResult, { type: 'failed' }>;
 
 /** The outcome of one attempt: `done`, or `again` if the request should be retried. */
 export type AttemptOutcome<T> =
@@ -68,20 +77,14 @@ function classifyWriteResult<T>(
   parseResult: (headers: IncomingHttpHeaders, body: Uint8Array) => T,
 ): CommandOutcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
     if (!exchange.sent) return { type: 'again', error: createExchangeError(server, exchange) };
-    const error = createOutcomeUnknownError(`${server} did not answer: ${exchange.reason}.`);
+    const error = createOutcomeUnknownError(describeMissingAnswer(server, exchange));
     if (exchange.cause === 'too-long') throw error;
     return { type: 'doubtful', error };
   }
   const { status, headers, body } = exchange;
   if (status === 200) return { type: 'done', value: parseResult(headers, body) };
-  const error = parseErrorBody(body);
-  if (error === undefined) {
-    if (status < 500) throw createUnexpectedStatusError(server, status);
-    const message = describeProxyStatus(server, status) ?? `${server} answered with HTTP status ${status}`;
-    return { type: 'doubtful', error: createOutcomeUnknownError(`${message}.`) };
-  }
+  const error = parseNodeError(body);
   const errorOutcome = classifyCommandError(server, error);
   if (errorOutcome === undefined) throw error;
   return errorOutcome;
@@ -111,21 +114,15 @@ export function classifyAdminResult<T>(
   parseResult: (body: Uint8Array) => T,
 ): AttemptOutcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
     if (!exchange.sent) return { type: 'again', error: createExchangeError(server, exchange) };
     throw new RaftError(
       'outcome-unknown',
-      `${server} did not answer: ${exchange.reason}. The request may still take effect.`,
+      `${describeMissingAnswer(server, exchange)} The request may still take effect.`,
       { suggestions: ['raft config get   # shows the members, and the progress of a change'] },
     );
   }
   if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
-  const error = parseErrorBody(exchange.body);
-  if (error === undefined) {
-    const unexpected = createUnexpectedStatusError(server, exchange.status);
-    if (exchange.status < 500) throw unexpected;
-    throw new RaftError('outcome-unknown', `${unexpected.message} The request may still take effect.`);
-  }
+  const error = parseNodeError(exchange.body);
   if (NOT_FORWARDED_CODES.has(error.code)) return { type: 'again', error };
   throw error.code === 'not-found' ? createOldReleaseError(server, error) : error;
 }
@@ -133,17 +130,33 @@ export function classifyAdminResult<T>(
 /** Classifies the result of a query, which is always safe to repeat. Throws if a retry would fail in the same way. */
 export function classifyQueryResult(server: string, exchange: ExchangeResult): AttemptOutcome<Uint8Array> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
     if (exchange.cause === 'too-long') throw new RaftError('too-large', `${server}: ${exchange.reason}.`);
     return { type: 'again', error: createExchangeError(server, exchange) };
   }
   const { status, body } = exchange;
   if (status === 200) return { type: 'done', value: body };
-  const error = parseErrorBody(body);
-  if (error !== undefined) return classifyReadError(error);
-  const unexpected = createUnexpectedStatusError(server, status);
-  if (status < 502) throw unexpected;
-  return { type: 'again', error: new GatewayError('unreachable', unexpected.message) };
+  return classifyReadError(parseNodeError(body));
+}
+
+/** Parses the error in a response that has passed `verifyResponse`. */
+export function parseNodeError(body: Uint8Array): RaftError {
+  return parseErrorBody(body) ?? new RaftError('unexpected', 'The node returned an unknown error.');
+}
+
+function describeMissingAnswer(server: string, { status, reason }: ExchangeFailure): string {
+  return status === undefined
+    ? `${server} did not answer: ${reason}.`
+    : createUnexpectedStatusError(server, status).message;
+}
+
+/** Whether the server turned the request away: in the TLS handshake, as another cluster, or with a 3xx or 4xx. */
+export function isRefusal({ cause, status = 0 }: ExchangeFailure): boolean {
+  return cause === 'certificate' || cause === 'cluster' || (status >= 300 && status < 500);
+}
+
+/** Whether `error` describes a response from outside the cluster. */
+export function isFromOutsider(error: RaftError): boolean {
+  return error instanceof StrangerError || error instanceof OtherClusterError;
 }
 
 /** Returns `again` if a read that failed with `error` is worth retrying. Throws `error` otherwise. */
@@ -162,7 +175,7 @@ function createOldReleaseError(server: string, cause: RaftError): RaftError {
 /** Classifies a status request that got no response. `PROBE_FAILURE_TYPES` explains the resulting types. */
 export function classifyProbeFailure(
   url: string,
-  { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
+  { cause, code, sent, reason, waitingFor }: ExchangeFailure,
 ): NodeProbeFailure {
   const address = stripScheme(url);
   if (cause === 'certificate') {
@@ -187,9 +200,10 @@ export function classifyProbeFailure(
   }
 }
 
-/** Creates the error for a request that failed without a response and had no effect. */
-export function createExchangeError(server: string, failure: Extract<ExchangeResult, { type: 'failed' }>): RaftError {
-  const { cause, reason } = failure;
+/** Creates the error for a request that got no answer from the cluster and had no effect. */
+export function createExchangeError(server: string, failure: ExchangeFailure): RaftError {
+  const { cause, reason, status } = failure;
+  if (status !== undefined) return createUnexpectedStatusError(server, status);
   if (cause === 'certificate') return createTlsConnectError(server, failure);
   return cause === 'cluster' ? new OtherClusterError(server, reason) : createUnreachableError(server, reason);
 }
@@ -201,7 +215,7 @@ export function createUnreachableError(server: string, reason: string): RaftErro
 }
 
 /** A failed TLS connection. `reason` is a clause about the server, and `code` is the Node.js error code. */
-type TlsFailure = Pick<Extract<ExchangeResult, { type: 'failed' }>, 'reason' | 'code'>;
+type TlsFailure = Pick<ExchangeFailure, 'reason' | 'code'>;
 
 export function createTlsConnectError(server: string, failure: TlsFailure): RaftError {
   const { why, suggestions } = explainCertificateProblem(failure);
@@ -255,7 +269,6 @@ export function describeProxyStatus(server: string, status: number): string | un
 export function createUnexpectedStatusError(server: string, status: number): RaftError {
   const proxyProblem = describeProxyStatus(server, status);
   const problem = proxyProblem ?? `The server at ${server} is not a Raft node (HTTP status ${status})`;
-  return new RaftError('unsupported', `${problem}.`, {
-    suggestions: [proxyProblem === undefined ? 'Check the address.' : 'Check the address, the proxy and its node.'],
-  });
+  const suggestion = proxyProblem === undefined ? 'Check the address.' : 'Check the address, the proxy and its node.';
+  return new StrangerError(status, `${problem}.`, suggestion);
 }

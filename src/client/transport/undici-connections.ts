@@ -10,6 +10,7 @@ import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
 import { openPool } from '../../net/http/open-pool.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
+import { verifyResponse } from './verify-response.ts';
 
 const POOL_TIMEOUTS = { connectMs: CLIENT_TIMEOUT_MS, idleMs: IDLE_CONNECTION_TIMEOUT_MS / 2 };
 
@@ -48,12 +49,10 @@ export class UndiciConnections {
       signal,
     });
     if (exchange.type === 'answered') {
-      const otherClusterId = this.#agents.expectedCluster?.findOtherClusterId(exchange.headers);
-      // A node of another cluster rejects the request without executing it, so the request counts as not sent.
-      if (otherClusterId !== undefined)
-        return { type: 'failed', sent: false, cause: 'cluster', reason: `it belongs to cluster ${otherClusterId}` };
       // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
-      return { ...exchange, body: new Uint8Array(exchange.body) };
+      const response = { ...exchange, body: new Uint8Array(exchange.body) };
+      const sent = { path, signal, getRemainingMs: () => deadlineMs - performance.now() };
+      return verifyResponse(this.#agents.expectedCluster?.id, sent, response, (probe) => sendExchange(pool, probe));
     }
     if (exchange.sent || exchange.cause !== 'connection') return exchange;
     // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.

@@ -1,4 +1,4 @@
-import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
+import { Agent, type AgentOptions } from 'node:http';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
@@ -8,7 +8,7 @@ import { HEADERS } from './paths.ts';
 export class HttpAgents {
   readonly #httpAgent: Agent;
   readonly #httpsAgent: Agent | undefined;
-  /** The cluster that responses must come from; undefined if any cluster is accepted. */
+  /** The cluster that responses must come from; undefined to accept any response, as a probe does. */
   readonly expectedCluster: ExpectedCluster | undefined;
 
   constructor(agentOptions: AgentOptions, credentials: Credentials | undefined, expectedCluster?: ExpectedCluster) {
@@ -34,7 +34,7 @@ export class HttpAgents {
   }
 }
 
-/** Pins a client to one cluster: the given one, or else the cluster of the first node that responds. */
+/** Pins a client to one cluster: the given one, or else the one that the client chooses later. */
 export class ExpectedCluster {
   #id: string | undefined;
 
@@ -42,8 +42,8 @@ export class ExpectedCluster {
     this.#id = id;
   }
 
-  get isKnown(): boolean {
-    return this.#id !== undefined;
+  get id(): string | undefined {
+    return this.#id;
   }
 
   /** Request headers that make a node of another cluster reject the request. */
@@ -51,14 +51,8 @@ export class ExpectedCluster {
     return this.#id === undefined ? {} : { [HEADERS.clusterId]: this.#id };
   }
 
-  /**
-   * Returns a response's cluster id if it is not the expected one. If none is expected yet, pins this id. A response
-   * without an id, as from a starting node or another program, gives undefined.
-   */
-  findOtherClusterId(headers: IncomingHttpHeaders): string | undefined {
-    const id = headers[HEADERS.clusterId];
-    if (typeof id !== 'string') return undefined;
+  /** Has no effect if a cluster is already pinned. */
+  pin(id: string): void {
     this.#id ??= id;
-    return id === this.#id ? undefined : id;
   }
 }

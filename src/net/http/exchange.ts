@@ -27,12 +27,14 @@ export type ExchangeResult =
     }
   | {
       readonly type: 'failed';
-      /** Whether the server may have received the request. False only if no byte of it was sent. */
+      /** Whether the server may have executed the request. False only if it certainly has not. */
       readonly sent: boolean;
       readonly cause: FailureCause;
       readonly reason: string;
       /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
+      /** The HTTP status, for the cause `stranger`. */
+      readonly status?: number;
       /** What the request was waiting for at its timeout, if known: DNS (`address`), a connection, or the response. */
       readonly waitingFor?: 'address' | 'connection' | 'answer' | undefined;
     };
@@ -41,12 +43,13 @@ export type ExchangeResult =
  * Why an exchange failed:
  * - `certificate`: one side rejects the other's certificate.
  * - `cluster`: a node of another cluster responded, without executing the request.
+ * - `stranger`: a program other than a node responded, such as a proxy.
  * - `connection`: the connection could not be established, or it broke.
  * - `time`: the request timed out.
  * - `cancelled`: the caller cancelled the request.
  * - `too-long`: the response exceeded its size limit.
  */
-export type FailureCause = 'certificate' | 'cluster' | 'connection' | 'time' | 'cancelled' | 'too-long';
+export type FailureCause = 'certificate' | 'cluster' | 'stranger' | 'connection' | 'time' | 'cancelled' | 'too-long';
 
 export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): Promise<ExchangeResult> {
   return new Promise((resolve) => {

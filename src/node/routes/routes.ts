@@ -74,6 +74,8 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   // `isFrequent` lets a route use the fast path, which bypasses `node:http`.
   const commandRoute = { method: 'POST', isFrequent: true, role: 'write', bodyBytesMax: COMMAND_BYTES_MAX } as const;
   const readRoute = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
+  // A query's response can be any bytes, so only this header shows that it comes from a node.
+  const queryHeaders = { [HEADERS.clusterId]: node.clusterId };
   const frequentRoutes: readonly FastPathRoute[] = [
     {
       ...commandRoute,
@@ -89,7 +91,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       ...readRoute,
       method: 'POST',
       path: PATHS.query,
-      handle: (request) => handleQuery(service, request, toOptions(request)),
+      handle: (request) => handleQuery(service, request, toOptions(request), queryHeaders),
     },
     ...createBatchRoutes(service, toOptions),
     // This route is on the fast path because clients find the leader with it, and then reuse the same connection.
@@ -204,9 +206,10 @@ async function handleQuery(
   service: RaftService,
   request: FastPathRequest,
   options: QueryOptions,
+  headers: Readonly<Record<string, string>>,
 ): Promise<RouteResponse> {
   const response = await service.query(request.body, parseConsistency(request), options);
-  return { status: 200, contentType: detectContentType(response), body: response };
+  return { status: 200, contentType: detectContentType(response), body: response, headers };
 }
 
 /**

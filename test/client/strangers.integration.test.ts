@@ -1,0 +1,163 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import { fetchClusterView } from '../../src/client/admin/cluster-view.ts';
+import { createClient } from '../../src/client/client.ts';
+import type { RaftClient } from '../../src/client/client-types.ts';
+import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
+import { createLightClient } from '../../src/client/http-client.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
+import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
+import { eventually } from '../support/eventually.ts';
+import { WatchedMachine } from '../support/watched-machine.ts';
+
+const PATIENT = { timeoutMs: 60_000, serverTimeoutMs: 60_000 };
+const closing = closeAfterEach();
+
+/** Starts a leader that answers every call with its cluster id. */
+async function startLeader(clusterId = 'ours', memberUrls: readonly string[] = []): Promise<string> {
+  const response = encodeUtf8(clusterId);
+  const member = { id: nodeId('1'), part: 'voter', isHeard: null, matchIndex: null, incarnation: null } as const;
+  const members = memberUrls.map((url) => ({ ...member, url }));
+  const machine = new WatchedMachine();
+  machine.apply(`put owner ${clusterId}`);
+  const service = fakeService({
+    status: () => ({ ...IDLE_STATUS, role: 'leader', leaderId: member.id, members }),
+    command: async () => ({ index: logIndex(1), term: term(1), response }),
+    query: async () => response,
+    transferLeadership: async () => ({ leaderId: member.id }),
+    watch: (selector, options = {}) => machine.watches.open(selector, options),
+  });
+  const node = await startNode({ identity: identity('1', clusterId), service });
+  closing.push(node.stop);
+  return node.url;
+}
+
+/** Opens an address at which the test can replace the program. */
+async function openAddress(program: RequestListener) {
+  const address = { url: '', program, requests: 0 };
+  const server = createServer((incoming, outgoing) => {
+    address.requests++;
+    address.program(incoming, outgoing);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  closing.push(() => server.close().closeAllConnections());
+  address.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return address;
+}
+
+/** The proxy strips the cluster header from responses, so its node also stands in for an older release. */
+function proxyTo(target: string): RequestListener {
+  return (incoming, outgoing) => {
+    const { url, method, headers } = incoming;
+    const upstream = request(`${target}${url}`, { method, headers }, (response) => {
+      const { 'raft-cluster-id': _, ...rest } = response.headers;
+      response.pipe(outgoing.writeHead(response.statusCode ?? 502, rest));
+    });
+    incoming.pipe(upstream).on('error', () => outgoing.destroy());
+  };
+}
+
+function respondWith(status: number, type = 'text/html', body = '<html>'): RequestListener {
+  return (_, response) => response.writeHead(status, { 'content-type': type }).end(body);
+}
+
+/** Gives the first POST to `interceptor`, and all other requests to `target`. */
+async function interceptFirstPost(target: string, interceptor: RequestListener) {
+  const places: string[] = [];
+  const { url } = await openAddress((incoming, outgoing) => {
+    const place = `${incoming.headers['raft-session']} ${incoming.headers['raft-sequence']}`;
+    const isFirstPost = incoming.method === 'POST' && places.push(place) === 1;
+    (isFirstPost ? interceptor : proxyTo(target))(incoming, outgoing);
+  });
+  return { url, places };
+}
+
+const hangUp: RequestListener = ({ socket }) => socket.destroy();
+const read = async (client: RaftClient) => decodeUtf8(await client.query('get owner'));
+const write = async (client: RaftClient) => decodeUtf8((await client.command('put a 1')).response);
+const writeBatch = async (client: RaftClient) => (await Promise.all([write(client), write(client)]))[0];
+const watch = async (client: RaftClient) =>
+  (await client.watch({ key: 'owner', from: 1 })[Symbol.asyncIterator]().next()).value.value;
+
+describe.each([
+  ['undici', createClient],
+  ['node:http', createLightClient],
+] as const)('a client that uses %s', (_, create) => {
+  it.each([
+    ['a web page', () => respondWith(200)],
+    ['plain text', () => respondWith(200, 'text/plain; charset=utf-8', 'ok')],
+    ['a redirect', () => respondWith(302)],
+    ['a JSON error', () => respondWith(404, 'application/json', '{"error":{"code":"bad-request","message":"No."}}')],
+    ['a server error', () => respondWith(500)],
+    ['another cluster', async () => proxyTo(await startLeader('theirs'))],
+  ])("searches on after %s at the leader's address", async (_, createStranger) => {
+    const leader = proxyTo(await startLeader());
+    const stranger = await createStranger();
+    for (const call of [read, write, writeBatch, watch]) {
+      const [first, second] = await Promise.all([openAddress(leader), openAddress(hangUp)]);
+      using client = create({ servers: [first.url, second.url], ...PATIENT });
+      await write(client);
+      first.program = stranger;
+      second.program = leader;
+
+      expect(await call(client)).toBe('ours');
+    }
+  });
+});
+
+describe.each([200, 404, 504])("after a proxy's own %i", (status) => {
+  it('a command is repeated with the same session and sequence number', async () => {
+    const { url, places } = await interceptFirstPost(await startLeader(), respondWith(status));
+    using client = createClient({ servers: url, ...PATIENT });
+
+    expect(await write(client)).toBe('ours');
+    expect(places).toEqual([places[0], places[0]]);
+  });
+
+  it('an admin request is not repeated', async () => {
+    const { url } = await interceptFirstPost(await startLeader(), respondWith(status));
+    using client = createClient({ servers: url, ...PATIENT });
+
+    await expect(client.transferLeadership(null)).rejects.toMatchObject({ code: 'outcome-unknown' });
+  });
+});
+
+describe('a new client with one live address of three', () => {
+  it.each([
+    ['read', read],
+    ['write', write],
+    ['watch', watch],
+  ])('does not %s on a stray node', async (_, call) => {
+    const stray = await openAddress(proxyTo(await startLeader('theirs')));
+    const ours = await Promise.all([openAddress(hangUp), openAddress(hangUp)]);
+    const leader = proxyTo(await startLeader());
+    using client = createClient({ servers: [stray, ...ours].map(({ url }) => url), ...PATIENT });
+    expect(await client.statusAll()).toMatchObject([{ type: 'status' }, { type: 'silent' }, { type: 'silent' }]);
+
+    const result = call(client).catch(String);
+    await eventually('the stray node is asked again', () => stray.requests > 1 || undefined);
+    for (const address of ours) address.program = leader;
+
+    expect(await result).toMatch(/^ours$|belong to different clusters/);
+  });
+
+  it('takes neither members nor a snapshot from a stray node', async () => {
+    const down = await Promise.all([openAddress(hangUp), openAddress(hangUp)]);
+    const servers = [await startLeader('theirs'), ...down.map(({ url }) => url)];
+
+    expect((await fetchClusterView({ servers, localCluster: undefined, credentials: undefined }, 0)).known).toEqual([]);
+    await expect(fetchClusterSnapshot(servers, {}, 200).next()).rejects.toMatchObject({ code: 'no-leader' });
+  });
+
+  it('uses a node that lists the others as members, or that has the given cluster id', async () => {
+    const down = (await Promise.all([openAddress(hangUp), openAddress(hangUp)])).map(({ url }) => url);
+    const aliases = down.map((url) => url.replace('127.0.0.1', 'localhost'));
+    using byMembers = createClient({ servers: [await startLeader('ours', aliases), ...down], ...PATIENT });
+    using byId = createClient({ servers: [await startLeader(), ...down], clusterId: 'ours', ...PATIENT });
+
+    expect([await write(byMembers), await write(byId)]).toEqual(['ours', 'ours']);
+  });
+});
