@@ -8,6 +8,7 @@ import type { RaftClient } from '../../src/client/client-types.ts';
 import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
 import { createLightClient } from '../../src/client/http-client.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
+import { respondToRequestTimeout } from '../../src/net/http/client-error.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
@@ -123,6 +124,13 @@ describe.each([200, 404, 504])("after a proxy's own %i", (status) => {
 
     await expect(client.transferLeadership(null)).rejects.toMatchObject({ code: 'outcome-unknown' });
   });
+});
+
+it('commands are repeated if the node times out their connection before it reads them', async () => {
+  const { url } = await interceptFirstPost(await startLeader(), ({ socket }) => respondToRequestTimeout(socket));
+  using client = createClient({ servers: url, ...PATIENT });
+
+  expect(await writeBatch(client)).toBe('ours');
 });
 
 describe('a new client with one live address of three', () => {

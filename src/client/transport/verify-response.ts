@@ -40,6 +40,9 @@ export function verifyResponse(
   if (status !== 200) {
     const error = hasSuggestions(body) ? parseErrorBody(body) : undefined;
     if (error === undefined) return createStrangerFailure(status);
+    // The node closed the connection without reading the request. After a pause, its timer fires before it reads.
+    if (status === 408)
+      return { type: 'failed', sent: false, cause: 'time', reason: 'it did not read the request in time' };
     // This is how a node of another cluster rejects a request, but the code has other uses too.
     if (error.code !== 'configuration' || responderId !== undefined) return exchange;
     return fetchStatus(request, send).then((probe) => findClusterMismatch(clusterId, findClusterId(probe)) ?? exchange);
