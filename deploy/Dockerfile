@@ -1,12 +1,22 @@
-# The image has Node, its libraries and the program: no base image and no shell. Build it on Linux, in the repository:
+# Build this in the root of a clone:
 #
-#   npm run single-file -- --unpacked
 #   docker build --file deploy/Dockerfile --tag localhost/raft .
+
+# The launcher needs a C compiler and a static glibc, which the slim and Alpine images lack.
+FROM docker.io/library/node:22-bookworm AS build
+WORKDIR /raft
+COPY package.json package-lock.json ./
+# The prepare script needs the source, which comes later so that this layer stays cached.
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+RUN npm run single-file -- --unpacked /image
+
+# The image has Node, its libraries and the program: no base image and no shell.
 FROM scratch
-COPY raft-linux-root/bin /bin
-COPY raft-linux-root/opt /opt
+COPY --from=build /image/bin /bin
+COPY --from=build /image/opt /opt
 # A new Docker volume takes its owner from the directory that it is mounted on.
-COPY --chown=65532:65532 raft-linux-root/var /var
+COPY --from=build --chown=65532:65532 /image/var /var
 ENV PATH=/bin
 USER 65532:65532
 EXPOSE 7600
