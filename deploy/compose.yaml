@@ -18,6 +18,8 @@ x-node: &node
     RAFT_NODE_ELECTION_TIMEOUT_MS: '1000'
     # Whoever can reach these containers can read and change everything.
     RAFT_NODE_INSECURE: 'true'
+    # Keeps web pages away from the published ports. IP addresses, localhost and each node's own name also work.
+    RAFT_NODE_ALLOWED_HOSTS: raft
     # For `docker compose exec raft-0 raft status` and other commands.
     RAFT_SERVER: http://raft-0:7600,http://raft-1:7600,http://raft-2:7600
   networks:

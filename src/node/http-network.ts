@@ -6,6 +6,7 @@ import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
+import type { HostOptions } from '../net/http/host-guard.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
 import { RateLimitedLogger } from '../net/http/rate-limited-logger.ts';
@@ -43,11 +44,14 @@ const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions
   extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'>,
+    Pick<HostOptions, 'allowedHosts'>,
     Pick<ClientRoutesOptions, 'healed' | 'getWaitReason'> {
   /** The address to listen on. Default: 127.0.0.1, so that a node is exposed to other hosts only on request. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
   readonly port: number;
+  /** The node's base URL for the other nodes, which use it before the node is a member. */
+  readonly advertise?: string | undefined;
   /** The release version that the node reports to clients. */
   readonly version: string;
   /** How to send to peers; nodes accept both. Default: `stream`. `http` (JSON requests) suits strict proxies. */
@@ -84,6 +88,8 @@ export class HttpNetwork implements Network {
       headers: {},
       logger: options.logger,
       tls: options.tls,
+      allowedHosts: options.allowedHosts,
+      listOwnAddresses: () => [options.host, options.advertise, this.#findMemberUrl(server.id)],
       isFastPathEnabled: options.quickHttp,
     });
   }

@@ -3,6 +3,7 @@ import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import { readNumber } from '../lib/number-option.ts';
+import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -19,6 +20,8 @@ export interface HttpTransportOptions {
   readonly logger?: Logger;
   /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions;
+  /** The names to serve besides IP addresses, `localhost` and `host`. Default: any, with a warning. */
+  readonly allowedHosts?: readonly string[];
   /** How to send messages to peers: over a persistent stream (the default), or as one JSON request each. */
   readonly protocol?: 'stream' | 'http';
   /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
@@ -42,6 +45,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
   const network = new HttpNetwork(server, {
     ...options,
     port: readNumber('port', options.port, 65_535) ?? 0,
+    allowedHosts: options.allowedHosts && parseAllowedHosts(options.allowedHosts),
     logger: options.logger ?? { info: () => {}, warn: () => {} },
     // Peers compare this name to check that they run the same state machine. The machine of a `Server` is unnamed.
     machine: null,

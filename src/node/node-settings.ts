@@ -72,6 +72,7 @@ export function resolveNodeSettings(
     listen,
     tls,
     insecure,
+    allowedHosts: flags.allowedHosts ?? savedSettings?.allowedHosts,
     ...resolveTiming(flags, savedSettings, format),
   };
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.

@@ -118,6 +118,8 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     getWaitReason: () => join?.waitReason,
     logger,
     tls,
+    advertise: options.advertise,
+    allowedHosts: options.allowedHosts,
     quickHttp: options.quickHttp,
     faultyLinks,
     moved: movedUrls,
@@ -147,8 +149,9 @@ function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string>
 
 /** Extracts the options that are saved for the next start. */
 export function toStartupSettings(options: NodeOptions): StartupSettings {
-  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } = options;
-  return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
+  const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, electionTimeoutMs, heartbeatMs } =
+    options;
+  return { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, electionTimeoutMs, heartbeatMs };
 }
 
 interface StartedNode extends Pick<JoinContext, 'server' | 'url' | 'credentials'> {

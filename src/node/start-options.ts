@@ -16,6 +16,7 @@ import { hashText, INITIAL_HASH } from '../lib/hash.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type Scheme, splitAddresses } from '../lib/node-url.ts';
 import { readInteger } from '../lib/number-option.ts';
+import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
@@ -53,6 +54,8 @@ export interface StartNodeOptions {
   readonly acceptPlain?: boolean | undefined;
   /** Lets other hosts connect without TLS. They can read and change everything. */
   readonly insecure?: boolean | undefined;
+  /** The names to serve besides IP addresses, `localhost` and the node's own. Default: any, with a warning. */
+  readonly allowedHosts?: string | readonly string[] | undefined;
   /** The id of a new cluster. Default: derived from `peers`. */
   readonly clusterId?: string | undefined;
   /** The minimum election timeout; the maximum is twice that. */
@@ -102,6 +105,8 @@ export async function resolveStartOptions(
     join: servers && { servers, part: options.learner === true ? ('learner' as const) : ('voter' as const) },
     tls: files && { files, acceptsPlain: options.acceptPlain === true },
     insecure: options.insecure,
+    // Unlike an empty string, an empty list is a setting: it allows no other names.
+    allowedHosts: options.allowedHosts ? parseAllowedHosts(options.allowedHosts) : undefined,
     electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
     heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
   };

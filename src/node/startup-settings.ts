@@ -27,6 +27,8 @@ export interface StartupSettings {
   readonly tls?: NodeTlsSettings | undefined;
   /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */
   readonly insecure?: boolean | undefined;
+  /** The names that clients may use besides the node's own (`--allowed-hosts`). Default: any. */
+  readonly allowedHosts?: readonly string[] | undefined;
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;

@@ -27,6 +27,7 @@ import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { acceptSigterm } from '../../lib/sys/platform/signals.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
+import { parseAllowedHosts } from '../../net/http/host-guard.ts';
 import type { Seeds } from '../../node/auto-join/survey.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
@@ -143,6 +144,12 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       description: 'Let other hosts connect without TLS, with full read and write access.',
       exclusive: ['tls'],
     }),
+    'allowed-hosts': Flags.custom<readonly string[]>({
+      description:
+        "Refuse requests for other host names, to keep web pages out. IP addresses, localhost and the node's own name are always allowed; * allows any name. Default: any, with a warning.",
+      helpValue: 'HOST[,HOST]',
+      parse: async (text) => parseAllowedHosts(text),
+    })(),
     machine: createMachineFlag(
       'State machine: kv, the key-value store (default); echo, for tests; or your own file, required at every start.',
     ),
@@ -216,6 +223,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
         flags.tls === undefined
           ? undefined
           : { files: flags.tls.map((file) => resolve(file)), acceptsPlain: flags['accept-plain'] },
+      allowedHosts: flags['allowed-hosts'],
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };

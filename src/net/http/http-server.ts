@@ -20,6 +20,7 @@ import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.t
 import { refuseConnection, respondToClientError } from './client-error.ts';
 import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.ts';
 import { FastPath } from './fast-path.ts';
+import { HostGuard, type HostOptions } from './host-guard.ts';
 import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
@@ -46,7 +47,7 @@ const BEARER_CHALLENGE = { status: 401, headers: { 'www-authenticate': 'Bearer r
 /** How often `node:http` checks its connections for timeouts. */
 const CONNECTIONS_CHECK_INTERVAL_MS = 250;
 
-export interface HttpServerOptions {
+export interface HttpServerOptions extends HostOptions {
   /** The routes available during startup. Other paths return 503 until `serve` is called. */
   readonly routes: readonly AnyRoute[];
   /** Headers for every response, except those to POST requests. `serve` replaces them with the node's identity. */
@@ -102,6 +103,7 @@ export class HttpServer {
   readonly #bodyTimeoutMs: number;
   readonly #requestBodies: RequestBodyReader;
   readonly #connectionLimiter: ConnectionLimiter;
+  readonly #hostGuard: HostGuard;
   readonly #authorizer: Authorizer;
   readonly #tlsAcceptor: TlsAcceptor | undefined;
   readonly #limitWarnings: RateLimitedLogger;
@@ -147,9 +149,13 @@ export class HttpServer {
             'isFrequent' in route && route.method === method && matchesPath(route, path),
         ),
       getIdentityLines: () => this.#headerLines,
-      authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
+      authorize: (socket, headers, route) => {
+        this.#hostGuard.check(socket, headers.host);
+        return this.#authorizer.authorize(socket, headers, route);
+      },
       buildRejection: ({ method, path }, error) => this.#buildRejection(`${method} ${path}`, error),
     });
+    this.#hostGuard = new HostGuard(options, options.logger);
     this.#authorizer = new Authorizer(options.tls);
     this.#tlsAcceptor =
       options.tls &&
@@ -252,6 +258,7 @@ export class HttpServer {
     expectation: Expectation,
   ): Promise<RouteResponse | StreamedRouteResponse | undefined> {
     validateRequestHeaders(request);
+    this.#hostGuard.check(request.socket, request.headers.host);
     if (expectation === 'unknown')
       return buildErrorResponse(new RaftError('bad-request', 'The only supported expectation is 100-continue.'), 417);
     const [path, query] = splitRequestTarget(request.url ?? '/');
@@ -287,6 +294,7 @@ export class HttpServer {
     }
     let caller: Caller | undefined;
     try {
+      this.#hostGuard.check(socket, request.headers.host);
       caller = this.#authorizer.authorize(socket, request.headers, PEER_STREAM_ACCESS);
     } catch (error) {
       refuseConnection(socket, this.#toClientError(`CONNECT ${request.url}`, error));

@@ -22,7 +22,7 @@ export interface WaitingNode {
 
 /** Locks the data directory and serves the probes while `work` runs. The node takes no part in any cluster meanwhile. */
 export async function serveWhileWaiting<T>(
-  { id, dataDir, listen, logger }: NodeOptions,
+  { id, dataDir, listen, advertise, allowedHosts, logger }: NodeOptions,
   tls: TlsOptions | undefined,
   work: (node: WaitingNode) => Promise<T>,
 ): Promise<T> {
@@ -37,7 +37,8 @@ export async function serveWhileWaiting<T>(
     createGetRoute(PATHS.ready, null, refuse),
     ...[PATHS.status, PATHS.stats].map((path) => createGetRoute(path, 'read', refuse)),
   ];
-  const server = new HttpServer({ routes, headers, logger, tls });
+  const listOwnAddresses = () => [listen.host, advertise];
+  const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });
   const disk = await openDataDisk(dataDir);
   const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
   try {

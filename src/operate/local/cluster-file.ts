@@ -151,7 +151,16 @@ function buildCluster(dir: string, { machine, machineFile, ports, tls = false }:
     return { id: generateNodeId(), name, url, ...getNodePaths(dir, name), established: false, joins: null };
   });
   const initialPeers = nodes.map(({ id, url }) => ({ id, url }));
-  return { dir, clusterId: randomUUID(), machine, machineFile, initialPeers, nodes, removed: [] };
+  return {
+    dir,
+    clusterId: randomUUID(),
+    machine,
+    machineFile,
+    allowedHosts: ['localhost'],
+    initialPeers,
+    nodes,
+    removed: [],
+  };
 }
 
 function throwUnlessMissing(error: unknown, dir: string): undefined {

@@ -25,6 +25,8 @@ export interface Cluster {
   readonly machineFile?: string | undefined;
   /** The minimum election timeout of all nodes. Undefined if the user has not chosen one. */
   readonly electionTimeoutMs?: number | undefined;
+  /** The `--allowed-hosts` of all nodes. Undefined for a cluster from before that flag, which may be behind a proxy. */
+  readonly allowedHosts?: readonly string[] | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as
    * `--peers`, because a node refuses to start if the list has changed since its data directory was created.
@@ -87,13 +89,13 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
       suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
     });
   }
-  const { clusterId, machine, machineFile, electionTimeoutMs, initialPeers, removed = [] } = stored;
+  const { clusterId, machine, machineFile, electionTimeoutMs, allowedHosts, initialPeers, removed = [] } = stored;
   const nodes = stored.nodes.map(({ joins = null, ...node }) => ({
     ...node,
     joins,
     ...getNodePaths(dir, node.name, node.dataDir),
   }));
-  return { dir, clusterId, machine, machineFile, electionTimeoutMs, initialPeers, nodes, removed };
+  return { dir, clusterId, machine, machineFile, electionTimeoutMs, allowedHosts, initialPeers, nodes, removed };
 }
 
 export function getNodePaths(
@@ -118,6 +120,7 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     typeof machine === 'string' &&
     typeof machineFile === 'string' &&
     (value.electionTimeoutMs === undefined || Number.isInteger(value.electionTimeoutMs)) &&
+    (value.allowedHosts === undefined || isHostList(value.allowedHosts)) &&
     Array.isArray(initialPeers) &&
     initialPeers.every(isClusterPeer) &&
     Array.isArray(nodes) &&
@@ -127,6 +130,10 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     Array.isArray(removed) &&
     removed.every((node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string')
   );
+}
+
+function isHostList(value: unknown): boolean {
+  return Array.isArray(value) && value.length > 0 && value.every((host) => typeof host === 'string');
 }
 
 function isStoredNode(value: unknown): value is StoredNode {

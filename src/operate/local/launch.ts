@@ -54,7 +54,12 @@ export async function launchNodes(
   try {
     for (const node of nodes) outputs.push(await openOutputFile(node));
     return outputs.map((output) => {
-      const args = [...getProgramArgs(output.node), ...buildNodeArgs(cluster, output.node, mode)];
+      const programArgs = getProgramArgs(output.node);
+      const args = [
+        ...programArgs,
+        ...buildNodeArgs(cluster, output.node, mode),
+        ...buildHostArgs(cluster, programArgs),
+      ];
       return { ...spawnNode(execa, output, args, mode), credentials: cluster.credentials };
     });
   } finally {
@@ -161,6 +166,12 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     ...(node.established ? ['--established'] : []),
     ...(mode === 'supervised' ? ['--supervised'] : []),
   ];
+}
+
+/** Another program may be a release without `--allowed-hosts`. If it has the flag, it uses its saved setting. */
+function buildHostArgs({ allowedHosts }: Cluster, programArgs: readonly string[]): readonly string[] {
+  const isThisProgram = programArgs.at(-1) === process.argv[1];
+  return isThisProgram && allowedHosts !== undefined ? [`--allowed-hosts=${allowedHosts.join(',')}`] : [];
 }
 
 /** Returns `--listen`, plus `--peers` for an initial member or `--join` for a node that was added later. */

@@ -1,0 +1,54 @@
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
+import { fetchStatusForHost } from '../../support/raw-client.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
+import { TestCluster } from './cluster-runner.ts';
+import { startRaft, temporaryDirectory } from './runner.ts';
+
+async function askForOtherHost({ dir }: TestCluster): Promise<readonly number[]> {
+  const { nodes } = await requireCluster(dir);
+  return Promise.all(nodes.map(({ url }) => fetchStatusForHost(Number(new URL(url).port), 'other.example')));
+}
+
+it('a new local cluster refuses other hosts, also on a node that is added later', async () => {
+  await using cluster = await TestCluster.create('raft-data');
+  expect(await cluster.run('cluster', 'up', '-n', '1', '--base-port', '0', '-d')).toMatchObject({ code: 0 });
+  expect(await cluster.run('cluster', 'add')).toMatchObject({ code: 0 });
+  expect(await askForOtherHost(cluster)).toEqual([403, 403]);
+});
+
+it('a local cluster of an earlier release still serves them', async () => {
+  await using cluster = await TestCluster.create('raft-data');
+  await createCluster(cluster.dir, { machine: 'kv', ports: await reservePorts(1) });
+  const file = join(cluster.dir, 'cluster.json');
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), allowedHosts: undefined }));
+  expect(await cluster.run('cluster', 'up', '-d')).toMatchObject({ code: 0 });
+  expect(await askForOtherHost(cluster)).toEqual([200]);
+});
+
+it('a node serves only its own and the listed names: while it waits, runs, and after a restart', async () => {
+  const [port = 0, absentPort] = await reservePorts(2);
+  const flags = [
+    '--id=2',
+    `--listen=127.0.0.1:${port}`,
+    `--advertise=http://own.example:${port}`,
+    '--allowed-hosts=proxy',
+  ];
+  const dataDir = temporaryDirectory();
+  for (const args of [
+    [temporaryDirectory(), ...flags, '--auto-join', `--peers=1=http://127.0.0.1:${absentPort}`],
+    [dataDir, ...flags],
+    [dataDir],
+  ]) {
+    const node = startRaft(['node', 'run', '--data-dir', ...args]);
+    onTestFinished(() => void node.child.kill('SIGKILL'));
+    await node.line(/is not ready|listens on/);
+    const statuses = ['own.example', 'proxy', 'other.example'].map((host) => fetchStatusForHost(port, host));
+    expect(await Promise.all(statuses)).toEqual([200, 200, 403]);
+    node.child.kill('SIGKILL');
+    await once(node.child, 'exit');
+  }
+});
