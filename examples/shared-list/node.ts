@@ -6,5 +6,5 @@ if (!process.connected) process.exit();
 process.once('disconnect', () => process.exit());
 
 const [dataDir = '', listen, ...peers] = process.argv.slice(2);
-const node = await startNode({ machine: list, dataDir, listen, peers });
+const node = await startNode({ machine: list, dataDir, listen, peers, allowedHosts: 'localhost' });
 throw await node.stopped;

@@ -37,9 +37,15 @@ async function describeNodes(): Promise<readonly object[]> {
   });
 }
 
+/** Other sites in the same browser can reach this port too, directly or by pointing their name at 127.0.0.1. */
+function isFromOwnPage({ headers: { host = '', origin } }: IncomingMessage): boolean {
+  return /^(localhost|127\.0\.0\.1)(:\d+)?$/.test(host) && (origin === undefined || origin === `http://${host}`);
+}
+
 async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const [, action, id] = (request.url ?? '').split('/');
-  if (request.method === 'POST') {
+  if (!isFromOwnPage(request)) response.writeHead(403).end(`Open http://localhost:${port}\n`);
+  else if (request.method === 'POST') {
     const change = action === 'save' && JSON.parse(await text(request));
     if (change) saving = saving.then(() => save(change));
     if (action === 'start') forkNode(Number(id));

@@ -8,6 +8,7 @@ import { connect, createClient } from '../../src/index.ts';
 import { findFreePorts, isPortFree } from '../../src/operate/local/free-ports.ts';
 import { areGone } from '../e2e/commands/cluster-runner.ts';
 import { eventually } from '../support/eventually.ts';
+import { fetchStatusForHost } from '../support/raw-client.ts';
 import { scaled } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { launchChromium } from './chromium.ts';
@@ -56,6 +57,11 @@ it('npm run demo: two browsers and the cluster keep every item while nodes die',
   onTestFinished(close);
   const texts = new Map((await queries.changesAfter(0)).map(({ key, value }) => [key, value]));
   expect([...texts.values()].filter((text) => text !== null).toSorted()).toEqual([...items].toSorted());
+
+  // Other sites reach neither the page's server nor a node.
+  for (const target of [port, port + 1]) expect(await fetchStatusForHost(target, 'other.example')).toBe(403);
+  const crossSite = await fetch(`${demo.url}/kill/1`, { method: 'POST', headers: { origin: 'http://other.example' } });
+  expect(crossSite.status).toBe(403);
 
   const pids = await Promise.all(urls.map(async (url) => (await client.status(url)).pid));
   await demo.stop();
