@@ -274,8 +274,8 @@ function readFileOrEmpty(file: string): string {
 }
 
 /**
- * Transfers leadership shortly before this node's certificate expires. Otherwise the node would keep leading over its
- * open peer connections, while no client could connect to it. Transfers only once per certificate: the peers'
+ * Transfers leadership shortly before this node's certificate expires. Its peers then disconnect it, and writes
+ * would otherwise have to wait for an election. Transfers only once per certificate: the peers'
  * certificates may be expiring too, and leadership would then move in circles.
  */
 function scheduleTransferBeforeExpiry(server: Server, credentials: Credentials, logger: Logger): void {

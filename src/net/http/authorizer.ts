@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
+import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
@@ -36,10 +37,21 @@ export class Authorizer {
     this.#tls = tls;
   }
 
-  /** Records the caller named by the client certificate of a new TLS connection. */
+  /**
+   * Records the caller named by the client certificate of a new TLS connection, and closes the connection when that
+   * expires. Refusing its requests instead would lock out a client that has a renewed certificate to reconnect with.
+   */
   registerConnection(socket: TLSSocket): void {
-    const subject = socket.authorized ? socket.getPeerCertificate().subject : undefined;
-    this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...subject }) ?? null);
+    const certificate = socket.authorized ? socket.getPeerCertificate() : undefined;
+    this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...certificate?.subject }) ?? null);
+    if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
+  }
+
+  /** Closes a streamed response when its token expires, because no further request comes to check it. */
+  registerStream(socket: Socket, headers: IncomingHttpHeaders): void {
+    const token = socket instanceof TLSSocket ? findBearerToken(headers) : undefined;
+    const claims = token === undefined ? undefined : this.#verifyToken(token);
+    if (claims !== undefined) closeAtExpiry(socket, claims.expiresAtMs);
   }
 
   /** Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` for an insufficient role. */
@@ -51,7 +63,7 @@ export class Authorizer {
     const certificateCaller = this.#callersByTlsSocket.get(socket);
     // Undefined (not null) means plaintext. That is allowed without TLS, or while the cluster migrates to TLS.
     if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) return undefined;
-    const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
+    const token = findBearerToken(headers);
     const tokenClaims = token === undefined ? undefined : this.#verifyToken(token);
     const tokenCaller = tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
     // A token takes precedence over the certificate, even if the token is invalid.
@@ -78,6 +90,10 @@ export class Authorizer {
     if (claims !== undefined) this.#verifiedTokens.set(token, claims);
     return claims;
   }
+}
+
+function findBearerToken({ authorization }: IncomingHttpHeaders): string | undefined {
+  return authorization === undefined ? undefined : /^Bearer +(.+)$/i.exec(authorization)?.[1];
 }
 
 /** Why a request does not have the role that it needs. */

@@ -367,6 +367,7 @@ export class HttpServer {
   ): Promise<void> {
     const disconnect = () => this.#disconnectSlowClient(request.socket);
     const closed = new Promise((resolve) => response.once('close', resolve));
+    this.#authorizer.registerStream(request.socket, request.headers);
     response.writeHead(status, {
       'content-type': contentType,
       connection: 'close',

@@ -5,6 +5,7 @@ import { HttpAgents } from '../../net/http/agents.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-acceptor.ts';
 import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../net/http/tls-problem.ts';
+import { closeAtExpiry } from '../../net/tls/close-at-expiry.ts';
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
@@ -47,6 +48,8 @@ export function createSocketDialer(
     connectRequest.once('connect', (response, socket, head) => {
       const certifiedId = getCertifiedNodeId(socket as Socket);
       if (response.statusCode !== 200 || certifiedId === null) socket.destroy();
+      // The leader opens the connection, and would otherwise keep sending its log to a node with an expired certificate.
+      else if (socket instanceof TLSSocket) closeAtExpiry(socket, Date.parse(socket.getPeerCertificate().valid_to));
       stream = wrapSocket(socket as Socket, head, certifiedId ?? undefined)(events);
       for (const bytes of queuedWrites.splice(0)) stream.write(bytes);
     });
