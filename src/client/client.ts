@@ -1,7 +1,9 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
+import { parseBaseUrls } from '../lib/node-url.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
 import { HttpClient } from './http-client.ts';
+import { warnOfPlaintext } from './plaintext-warning.ts';
 import { UndiciConnections } from './transport/undici-connections.ts';
 
 /**
@@ -16,5 +18,6 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  * ```
  */
 export function createClient(options: ClientOptions): RaftClient {
+  if (options?.credentials !== undefined) warnOfPlaintext(parseBaseUrls(options.servers, 'https'));
   return new HttpClient(options, (agents) => new UndiciConnections(agents, options.credentials));
 }

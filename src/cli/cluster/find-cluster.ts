@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { parseNodeUrls } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
+import { warnOfPlaintext } from '../../client/plaintext-warning.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
@@ -12,6 +13,16 @@ import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster
 
 /** Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. Errors: `no-such-file`. */
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
+  const cluster = await resolveCluster(flags);
+  if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
+  return cluster;
+}
+
+export function printPlaintextWarning(urls: readonly string[]): void {
+  warnOfPlaintext(urls, (message) => process.stderr.write(`Warning: ${message}\n`));
+}
+
+async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
   const serverVariable = getServerEnvVar(flags);
   const tls = flags.tls ?? getTlsFilesFromEnv();
   const servers =

@@ -14,7 +14,7 @@ import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { serverFlags } from '../flags/flags.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
-import { findCluster, loadCredentials, parseServerEnvVar } from './find-cluster.ts';
+import { findCluster, loadCredentials, parseServerEnvVar, printPlaintextWarning } from './find-cluster.ts';
 
 export const etcdFlags = {
   server: {
@@ -66,6 +66,7 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
+  if ((login ?? tls.cert ?? tls.ca) !== undefined) printPlaintextWarning(etcdUrls);
   const etcdctlFlags = { cacert: flags.cacert, cert: flags.cert, key: flags.key, user: login?.name };
   const cacert = flags.cacert ?? getEtcdctlEnvVar('cacert');
   const foreignPoller = new EtcdWatcher({

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
@@ -32,9 +33,12 @@ export class Authorizer {
   readonly #verifiedTokens = new Map<string, TokenCaller>();
   /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
   #tokenCacheIdentity: Identity | undefined;
+  readonly #logger: Logger | undefined;
+  #hasWarnedOfPlaintextToken = false;
 
-  constructor(tls: TlsOptions | undefined) {
+  constructor(tls: TlsOptions | undefined, logger: Logger | undefined) {
     this.#tls = tls;
+    this.#logger = logger;
   }
 
   /**
@@ -61,9 +65,12 @@ export class Authorizer {
     { method, path, role: requiredRole, asksForToken }: AccessTarget,
   ): Caller | undefined {
     const certificateCaller = this.#callersByTlsSocket.get(socket);
-    // Undefined (not null) means plaintext. That is allowed without TLS, or while the cluster migrates to TLS.
-    if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) return undefined;
     const token = findBearerToken(headers);
+    // Undefined (not null) means plaintext. That is allowed without TLS, or while the cluster migrates to TLS.
+    if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) {
+      if (token !== undefined) this.#warnOfPlaintextToken();
+      return undefined;
+    }
     const tokenClaims = token === undefined ? undefined : this.#verifyToken(token);
     const tokenCaller = tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
     // A token takes precedence over the certificate, even if the token is invalid.
@@ -78,6 +85,13 @@ export class Authorizer {
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
+  }
+
+  /** Only other programs send tokens, so the warning cannot come from the client. */
+  #warnOfPlaintextToken(): void {
+    if (this.#hasWarnedOfPlaintextToken) return;
+    this.#hasWarnedOfPlaintextToken = true;
+    this.#logger?.warn('A client sent a token over http://, where it is neither encrypted nor checked.');
   }
 
   /** Returns a token's claims, or undefined if no trusted CA signed it. Does not check expiry. */
