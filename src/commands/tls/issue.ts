@@ -48,7 +48,8 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       parse: async (text) => requireNodeId(text),
     })(),
     host: Flags.custom<readonly string[]>({
-      description: 'With --node: host names and addresses, for clients that check them, such as curl.',
+      description:
+        'With --node: host names and addresses, for clients that check them, such as curl. Default: those of the certificate that it replaces.',
       helpValue: 'HOST[,HOST]',
       dependsOn: ['node'],
       parse: async (text) => parseHosts(text),
@@ -78,8 +79,14 @@ client commands also read its path from RAFT_TLS. The log records the client's n
         `${fileName}.pem already holds a different certificate: ${existing.name}, ${existing.role}.`,
         { suggestions: ['Choose another name, or delete the file.'] },
       );
-    const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? [], days });
+    const oldHosts = existing?.hosts ?? [];
+    const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? oldHosts, days });
     const rows = readLeafCertificates([file]);
+    const droppedHosts = oldHosts.filter((host) => !rows[0]?.hosts.includes(host));
+    if (droppedHosts.length > 0)
+      this.note(
+        `Warning: The new certificate no longer includes ${droppedHosts.join(', ')}. --host replaces the entire list.`,
+      );
     this.printResult(rows[0], () => renderCertificateTable(rows));
   }
 }

@@ -107,11 +107,12 @@ export class CertificateAuthority {
     return writePemFile(join(this.#directory, `${fileName}.pem`), await this.issue(request));
   }
 
-  /** Returns the name and role in `<fileName>.pem`, or undefined if there is no such certificate. */
-  readIssuedSubject(fileName: string): Caller | undefined {
+  /** Returns the name, role and hosts in `<fileName>.pem`, or undefined if there is no such certificate. */
+  readIssuedSubject(fileName: string): Omit<CertificateRequest, 'days'> | undefined {
     const path = join(this.#directory, `${fileName}.pem`);
     const [leaf] = existsSync(path) ? parsePemCertificates(readFileSync(path, 'utf8')) : [];
-    return parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+    const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+    return leaf && caller && { ...caller, hosts: listCertificateHosts(leaf) };
   }
 
   /** Issues a bearer token, for clients without a certificate. */

@@ -166,3 +166,13 @@ it('a certificate that expires soon is a problem until the suggested command has
   expect((await raft(renew)).code).toBe(0);
   await eventually('the new certificate is in use', async () => (await problem()) === undefined || undefined);
 });
+
+it('issuing a certificate again keeps its hosts, or names those that it drops', async () => {
+  const ca = temporaryDirectory();
+  const authority = await CertificateAuthority.create(ca);
+  await authority.issueFile('node-1', { name: '1', role: 'peer', hosts: ['a.example', 'fd00::1'], days: 1 });
+  const issue = (...flags: readonly string[]) => raft(['tls', 'issue', '--node', '1', '--ca', ca, ...flags]);
+
+  expect(await issue()).toMatchObject({ stdout: expect.stringContaining('a.example'), stderr: '' });
+  expect((await issue('--host', 'fd00::1')).stderr).toContain('no longer includes a.example. ');
+});
