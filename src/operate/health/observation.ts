@@ -150,8 +150,10 @@ export interface ObservationContext
   extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops'>> {
   /** The nodes in the local cluster's directory. They supply the id and name for an address that does not respond. */
   readonly knownNodes: readonly KnownNode[];
-  /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
+  /** The expected cluster id. Defaults to the cluster that has the most of `servers`. */
   readonly clusterId?: string | undefined;
+  /** The addresses that the user gave. Defaults to all that were probed. */
+  readonly servers?: readonly string[];
 }
 
 /** Builds the observation of a poll. An address that does not respond gets its id from the reported configurations. */
@@ -161,7 +163,7 @@ export function buildObservation(
   atMs: number,
 ): Observation {
   const { isCutByUser = false, userCuts = [], lastErrors = new Map(), requestedStops = new Map() } = context;
-  const clusterId = context.clusterId ?? inferClusterId(results);
+  const clusterId = context.clusterId ?? inferClusterId(results, context.servers);
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
     to,
@@ -305,12 +307,16 @@ function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }
 
-/** Returns the id of the cluster whose configuration contains the most probed addresses. */
-function inferClusterId(results: readonly ProbeResult[]): string | undefined {
+/** As in a client, an address counts for the cluster that answers there, or else for any that lists it as a member. */
+function inferClusterId(results: readonly ProbeResult[], servers: readonly string[] | undefined): string | undefined {
   const statuses = listStatuses(results);
   const countClaimedAddresses = (clusterId: string): number => {
     const members = statuses.filter((status) => status.clusterId === clusterId).flatMap((status) => status.members);
-    return results.filter(({ url }) => members.some((member) => member.url === url)).length;
+    const isClaimed = ({ url, response }: ProbeResult) =>
+      response.type === 'report'
+        ? response.report.status.clusterId === clusterId
+        : members.some((member) => member.url === url);
+    return results.filter((result) => servers?.includes(result.url) !== false && isClaimed(result)).length;
   };
   // On a tie, more responding nodes win: after a restore, the old and the new cluster claim the same addresses.
   const countNodes = (candidateId: string) => statuses.filter(({ clusterId }) => clusterId === candidateId).length;

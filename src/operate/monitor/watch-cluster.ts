@@ -165,7 +165,7 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   async #buildDirectView(): Promise<DirectView> {
-    const { localCluster, clusterId } = this.#options;
+    const { localCluster, clusterId, servers } = this.#options;
     // Mark a response as late if a newer request is still pending: the node may have just been paused or partitioned.
     const responses = this.#responses.listWithLateFlag();
     // The links that the user has blocked to simulate a partition.
@@ -176,7 +176,7 @@ class NativeClusterPoller implements ClusterPoller {
     const names = current ? [...current.nodes, ...current.removed].map(({ id, name }) => ({ id, name, url: '' })) : [];
     // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.
     const knownNodes = [...this.#knownNodes.values(), ...(localCluster?.nodes ?? []), ...names];
-    const context = { knownNodes, clusterId, isCutByUser: userCuts.length > 0, userCuts };
+    const context = { knownNodes, clusterId, servers, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(results, context, Date.now());
     this.#rememberNodes(observation, results);
     return { results, context, observation };

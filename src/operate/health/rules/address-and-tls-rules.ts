@@ -32,8 +32,10 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     const advice = 'Start all nodes with the same --peers, and with new data directories.';
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
-  // If the responder has another node id, `findOtherPrograms` reports it instead.
-  const otherClusterNodes = foreignNodes.filter(({ id, probeFailure }) => probeFailure?.responderId === id);
+  // If the responder has another id than the member at that address, `findOtherPrograms` reports it instead.
+  const otherClusterNodes = foreignNodes.filter(
+    ({ id, probeFailure }) => id === null || probeFailure?.responderId === id,
+  );
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they reject each other's connections.`;
   const leaderNode = respondingNodes.find(({ report }) => report === leader);

@@ -257,6 +257,15 @@ describe('an address at which somebody else answers', () => {
     expect(nodes.filter(({ report }) => report !== null).map(({ id }) => id)).toEqual(['2', '3']);
   });
 
+  it('does not win by listing the addresses of the cluster that was recovered from its own', () => {
+    const recovered = { status: { clusterId: 'recovered', members: [member('1'), member('2')] } };
+    const observation = buildObservation(threeNodes({ 1: recovered, 2: recovered }), { knownNodes: [] }, 0);
+    expect(buildOverview(observation, { isLocal: false })).toMatchObject({
+      writes: 'accepted',
+      problems: [{ code: 'other-cluster', nodes: ['node-3'] }],
+    });
+  });
+
   it('shows that nodes belong to different clusters, which is why they cannot elect a leader', () => {
     const alone = { role: 'candidate', leaderId: null } as const;
     const answers = threeNodes({
