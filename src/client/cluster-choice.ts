@@ -1,8 +1,9 @@
 // A client without a cluster id chooses its cluster by a vote of its addresses, so that a stray one cannot decide.
 
 import type { ExpectedCluster } from '../net/http/agents.ts';
-import { collectStatuses, rejectOtherCluster, type ServerReport } from './survey.ts';
+import { collectStatuses, isDown, rejectOtherCluster, type ServerReport } from './survey.ts';
 import { UnconfirmedClusterError } from './transport/other-cluster-error.ts';
+import { StrangerError } from './transport/response-outcome.ts';
 
 /** Like `pinCluster`, but returns no status until a cluster is pinned, so that the caller cannot act on a stray node. */
 export function chooseCluster(
@@ -35,16 +36,28 @@ export function pinCluster(
   return reports.map((report) => rejectOtherCluster(report, cluster.id ?? first.id));
 }
 
-/** An address votes for the cluster in its status. Without a status, it votes for any cluster that lists it as a member. */
+/**
+ * An address votes for the cluster in its status. Without a status, it votes for any cluster that lists it as a member.
+ * Proxies and aliases are in no such list. If the client has only those, one that is down votes with the others.
+ */
 function countVotes(clusterId: string, addresses: readonly string[], reports: readonly ServerReport[]): number {
   const memberUrls = collectStatuses(reports)
     .flatMap((status) => (status.clusterId === clusterId ? status.members : []))
     .flatMap(({ url }) => url ?? [])
     .map(normalizeLoopback);
+  const hasOnlyAliases = memberUrls.length > 0 && !addresses.some((address) => memberUrls.includes(address));
   return addresses.filter((address) => {
-    const [status] = collectStatuses(reports.filter(({ server }) => normalizeLoopback(server) === address));
-    return status === undefined ? memberUrls.includes(address) : status.clusterId === clusterId;
+    const own = reports.filter(({ server }) => normalizeLoopback(server) === address);
+    const [status] = collectStatuses(own);
+    if (status !== undefined) return status.clusterId === clusterId;
+    return hasOnlyAliases ? own.some(isAliasDown) : memberUrls.includes(address);
   }).length;
+}
+
+/** A timeout does not count: it may be the right cluster, pausing. */
+function isAliasDown(report: ServerReport): boolean {
+  if (report.type !== 'no-status' || !(report.error instanceof StrangerError)) return isDown(report);
+  return report.error.status === 502 || report.error.status === 503;
 }
 
 function normalizeLoopback(url: string): string {

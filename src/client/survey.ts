@@ -94,7 +94,7 @@ function findAllDownError(reports: readonly ServerReport[], nodeCount: number): 
   return first?.type === 'silent' && reports.every(isDown) ? createAllDownError(nodeCount, first.error) : undefined;
 }
 
-function isDown(report: ServerReport): boolean {
+export function isDown(report: ServerReport): boolean {
   return report.type === 'silent' && report.isRefused;
 }
 

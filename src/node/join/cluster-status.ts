@@ -1,15 +1,18 @@
+import { chooseCluster } from '../../client/cluster-choice.ts';
 import type { ClusterAccess } from '../../client/fetch-statuses.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { collectStatuses } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { ExpectedCluster } from '../../net/http/agents.ts';
 import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 
 const RETRY_DELAY_MS = 500;
 
 /**
- * Fetches the status of the first member that reports one. Errors: `unreachable`, `unsupported`, and `configuration`
+ * Fetches the status of a member of the cluster at `servers`. Errors: `unreachable`, `unsupported`, and `configuration`
  * if the cluster does not run `machine`.
  */
 export async function fetchClusterStatus(
@@ -22,11 +25,16 @@ export async function fetchClusterStatus(
   try {
     for (;;) {
       const reports = await client.statusAll();
-      for (const report of reports) if (report.type === 'status') return requireJoinableCluster(report.status, machine);
+      const isLastAttempt = performance.now() > deadlineAtMs;
+      // In the end one answer is enough, because the list may also name future and former members.
+      const [status] = collectStatuses(
+        isLastAttempt ? reports : chooseCluster(new ExpectedCluster(access.clusterId), servers, reports),
+      );
+      if (status !== undefined) return requireJoinableCluster(status, machine);
       // A starting member responds, but does not report its cluster yet.
       const startingMember = reports.find((report) => report.type === 'no-status');
       // Retry until the deadline: the members may have been started at the same time as this node.
-      if (performance.now() > deadlineAtMs)
+      if (isLastAttempt)
         throw (
           startingMember?.error ??
           new RaftError('unreachable', 'None of the nodes in --join answered.', {
