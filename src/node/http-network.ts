@@ -89,7 +89,12 @@ export class HttpNetwork implements Network {
       logger: options.logger,
       tls: options.tls,
       allowedHosts: options.allowedHosts,
-      listOwnAddresses: () => [options.host, options.advertise, this.#findMemberUrl(server.id)],
+      listOwnAddresses: () => [
+        options.host,
+        options.advertise,
+        options.moved?.get(server.id),
+        this.#findOwnMemberUrl(),
+      ],
       isFastPathEnabled: options.quickHttp,
     });
   }
@@ -181,6 +186,12 @@ export class HttpNetwork implements Network {
     await this.#httpServer.close(CLOSE_GRACE_MS);
     await this.#forwarder?.close();
     this.#peerProbe.close();
+  }
+
+  /** Peers use the address in the cluster's configuration, even if the node advertises another one, or none. */
+  #findOwnMemberUrl(): string | null | undefined {
+    const server = this.#raftServer;
+    return server.isRunning ? server.status().members.find(({ id }) => id === server.id)?.url : undefined;
   }
 
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */

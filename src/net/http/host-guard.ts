@@ -25,7 +25,7 @@ export class HostGuard {
   readonly #logger: Logger | undefined;
   readonly #warnedNames = new Set<string>();
   /** Most requests have the same header, which then needs no parsing. */
-  #lastAllowedHeader = '';
+  #lastServedHeader = '';
 
   constructor(options: HostOptions, logger: Logger | undefined) {
     this.#options = options;
@@ -34,17 +34,19 @@ export class HostGuard {
 
   /** Throws `not-permitted`. Browsers always name a host, so a request without one passes. */
   check(socket: Socket, header: string | undefined): void {
-    if (!header || header === this.#lastAllowedHeader) return;
+    if (!header || header === this.#lastServedHeader) return;
     const { allowedHosts } = this.#options;
     // With TLS, the browser itself rejects a node that has no certificate for the page's name.
     if (allowedHosts === undefined && socket instanceof TLSSocket) return;
     const name = toHostName(header);
-    if (this.#isAllowed(name)) this.#lastAllowedHeader = header;
-    else if (allowedHosts === undefined) this.#warnOnce(name);
-    else
-      throw new RaftError('not-permitted', `This node does not serve ${describeHost(name)} (Host header).`, {
-        suggestions: ["Use the node's IP address, or add the name to its --allowed-hosts."],
-      });
+    if (!this.#isAllowed(name)) {
+      if (allowedHosts !== undefined)
+        throw new RaftError('not-permitted', `This node does not serve ${describeHost(name)} (Host header).`, {
+          suggestions: ["Use the node's IP address, or add the name to its --allowed-hosts."],
+        });
+      this.#warnOnce(name);
+    }
+    this.#lastServedHeader = header;
   }
 
   #isAllowed(name: string): boolean {

@@ -5,8 +5,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
 import { fetchStatusForHost } from '../../support/raw-client.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
-import { startRaft, temporaryDirectory } from './runner.ts';
+import { startRaft } from './runner.ts';
 
 async function askForOtherHost({ dir }: TestCluster): Promise<readonly number[]> {
   const { nodes } = await requireCluster(dir);
@@ -41,7 +42,8 @@ it('a node serves only its own and the listed names: while it waits, runs, and a
   for (const args of [
     [temporaryDirectory(), ...flags, '--auto-join', `--peers=1=http://127.0.0.1:${absentPort}`],
     [dataDir, ...flags],
-    [dataDir],
+    // The list is saved, and the cluster still has the node's name.
+    [dataDir, `--advertise=http://127.0.0.1:${port}`],
   ]) {
     const node = startRaft(['node', 'run', '--data-dir', ...args]);
     onTestFinished(() => void node.child.kill('SIGKILL'));

@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Credentials, createClient, startNode } from '../../../src/index.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { raft, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
 
 it('credentials with an http address get one warning from a command, the library and the node', async () => {
   const authority = await CertificateAuthority.create(temporaryDirectory());

@@ -168,7 +168,8 @@ it('a certificate that expires soon is a problem until the suggested command has
 });
 
 it('issuing a certificate again keeps its hosts, or names those that it drops', async () => {
-  const ca = temporaryDirectory();
+  const { path: ca, remove } = await temporaryDirectory();
+  onTestFinished(remove);
   const authority = await CertificateAuthority.create(ca);
   await authority.issueFile('node-1', { name: '1', role: 'peer', hosts: ['a.example', 'fd00::1'], days: 1 });
   const issue = (...flags: readonly string[]) => raft(['tls', 'issue', '--node', '1', '--ca', ca, ...flags]);
