@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
@@ -128,6 +128,23 @@ describe('the Kubernetes manifests', () => {
       expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
     });
   });
+});
+
+it("the backup reader mounts the backup's volume, as its user and on its host", () => {
+  const { spec } = parse(readDeployFile('kubernetes/backup-reader.yaml'));
+  const backup = getObject('Deployment', 'raft-backup').spec.template;
+  const [{ labelSelector }] = spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution;
+  expect(labelSelector.matchLabels).toEqual(backup.metadata.labels);
+  expect(backup.spec.securityContext).toMatchObject(spec.securityContext);
+  expect(backup.spec.volumes).toContainEqual(spec.volumes[0]);
+});
+
+it('the image is built from sources alone', () => {
+  const patterns = readDeployFile('../.dockerignore').match(/^[^#\n].*/gm) ?? [];
+  expect(patterns[0]).toBe('*');
+  expect(patterns).toContain('!src');
+  expect(patterns.filter((pattern) => !existsSync(join(DEPLOY, '..', pattern.slice(1))))).toEqual([]);
+  expect(readDeployFile('Dockerfile').split('FROM scratch')[1]).not.toMatch(/^COPY (?!--from=build)/m);
 });
 
 describe('the Compose file', () => {
