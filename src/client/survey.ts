@@ -170,7 +170,9 @@ export function computeResponseCounts(
   { servers, members }: { readonly servers: readonly string[]; readonly members: readonly string[] },
 ): ResponseCounts {
   const rejection = reports.filter((report) => report.type === 'no-status').find(isRejection)?.error;
-  const responses = reports.filter((report) => report.type !== 'silent' && !isRejection(report));
+  const responses = reports.filter(
+    (report) => isUnconfirmed(report) || (report.type !== 'silent' && !isRejection(report)),
+  );
   const configuredResponses = responses.filter(({ server }) => servers.includes(server));
   const aliasCount = configuredResponses.length - collectDistinctNodes(configuredResponses).size;
   const asked = Math.max(servers.length - aliasCount, members.length);

@@ -9,6 +9,7 @@ import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
 import { createLightClient } from '../../src/client/http-client.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { respondToRequestTimeout } from '../../src/net/http/client-error.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
@@ -124,6 +125,19 @@ describe.each([200, 404, 504])("after a proxy's own %i", (status) => {
 
     await expect(client.transferLeadership(null)).rejects.toMatchObject({ code: 'outcome-unknown' });
   });
+});
+
+it("a proxy's refusal of batches does not hide its 504 for a command that was then sent alone", async () => {
+  const leader = proxyTo(await startLeader());
+  let isBatchRefused = false;
+  const { url } = await openAddress((incoming, outgoing) => {
+    const isCommand = incoming.url === PATHS.sessionCommand;
+    (isCommand ? (isBatchRefused ? respondWith(504) : leader) : respondWith(403))(incoming, outgoing);
+    isBatchRefused = incoming.method === 'POST' && !isCommand;
+  });
+  using client = createClient({ servers: url, ...PATIENT });
+
+  expect(await Promise.all(Array.from({ length: 30 }, () => write(client)))).toEqual(Array(30).fill('ours'));
 });
 
 it('commands are repeated if the node times out their connection before it reads them', async () => {

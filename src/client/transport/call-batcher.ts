@@ -142,7 +142,8 @@ export class CallBatcher {
   /** Unlike a node's refusal of a batch, a proxy's does not prove that no call has run. Only a success removes the doubt. */
   async #resendAlone(call: Call, batchResult: ExchangeResult): Promise<ExchangeResult> {
     const result = await this.#sendAlone(call);
-    return batchResult.type === 'failed' && result.status !== 200 ? batchResult : result;
+    const claimsNoEffect = result.type === 'failed' ? !result.sent : result.status !== 200;
+    return batchResult.type === 'failed' && claimsNoEffect ? batchResult : result;
   }
 
   /** Calls `abandon` at a call's own timeout or abort signal. Returns cleanup functions. */

@@ -151,6 +151,8 @@ function describeMissingAnswer(server: string, { status, reason }: ExchangeFailu
 
 /** Whether the server turned the request away: in the TLS handshake, as another cluster, or with a 3xx or 4xx. */
 export function isRefusal({ cause, status = 0 }: ExchangeFailure): boolean {
+  // With these, a proxy gives up on a request that it may have passed on.
+  if (status === 408 || status === 499) return false;
   return cause === 'certificate' || cause === 'cluster' || (status >= 300 && status < 500);
 }
 
