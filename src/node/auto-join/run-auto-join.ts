@@ -1,13 +1,14 @@
 // The life of a node under `--auto-join` (docs/internals/decisions/0028-auto-join.md).
 
 import { once } from 'node:events';
+import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { TlsOptions } from '../../net/http/tls-acceptor.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { openDataDirectory, readNodeIdentity } from '../data-directory.ts';
-import type { Wait } from '../join/decide-step.ts';
+import { findMember, type Wait } from '../join/decide-step.ts';
 import { describeFailedAttempt, type FoundLeader } from '../join/join-cluster.ts';
 import { loadNodeTls } from '../node-tls.ts';
 import { type NodeOptions, type RunningNode, toStartupSettings } from '../open-node.ts';
@@ -55,14 +56,10 @@ export async function runAutoJoin(
       lastDamageAtMs = performance.now();
       options.logger.warn(`${stopReason.message} This node will copy the data from the other nodes again.`);
     } else if (stopReason !== null && stopReason.code !== 'removed') return stopReason;
-    start = await serveWhileWaiting(options, tls, async (node) => {
-      if (isDamaged || isOutdated) return await waitToJoin(context, node, isDamaged ? 'damaged' : 'outdated');
-      if (!wasListed) return await waitToJoin(context, node, 'removed');
-      // An exit would undo the removal: the supervisor would restart the node, and it would join again.
-      node.setReason(REMOVED_REASON);
-      if (!signal.aborted) await once(signal, 'abort');
-      return undefined;
-    });
+    const state = isDamaged ? 'damaged' : isOutdated ? 'outdated' : 'removed';
+    start = await serveWhileWaiting(options, tls, (node) =>
+      state === 'removed' && wasListed ? stayOut(context, node) : waitToJoin(context, node, state, wasListed),
+    );
   }
   return null;
 }
@@ -108,14 +105,36 @@ async function waitToBootstrap({ options, seeds, tls, signal, onWaiting }: Conte
   }
 }
 
-async function waitToJoin(context: Context, node: WaitingNode, state: Volume['state']): Promise<Start | undefined> {
+/** An exit would undo the removal: the supervisor would restart the node, and it would join again. */
+async function stayOut({ signal }: Context, node: WaitingNode): Promise<undefined> {
+  node.setReason(REMOVED_REASON);
+  if (!signal.aborted) await once(signal, 'abort');
+  return undefined;
+}
+
+async function waitToJoin(
+  context: Context,
+  node: WaitingNode,
+  state: Volume['state'],
+  wasListed = false,
+): Promise<Start | undefined> {
   const volume = await readVolume(context.options, state);
+  let mayHaveLeft = false;
   context.onWaiting?.();
   for (; !context.signal.aborted; await sleep(POLL_MS, context.signal)) {
     await node.lock.requireHeld();
     try {
-      const start = await prepareVolume(context, node, volume);
-      if (start !== undefined) return start;
+      const found = await findLeader(context, volume);
+      const decision = found.type === 'wait' ? found : decideRejoin(volume, found.status);
+      if (decision.type === 'wait') node.setReason(decision.reason);
+      if (found.type === 'wait' || decision.type === 'wait') continue;
+      if (wasListed && !mayHaveLeft && findMember(found.status, volume.id) === undefined)
+        return await stayOut(context, node);
+      const { clusterId, members } = found.status;
+      const servers = members.flatMap(({ id, url }) => (id === volume.id ? [] : (url ?? [])));
+      if (decision.type === 'start') return { clusterId, join: { servers, part: 'voter' } };
+      mayHaveLeft = true;
+      return await resetVolume(context, node, volume, { servers, clusterId });
     } catch (error) {
       node.setReason(describeFailedAttempt(toRaftError(error).message));
     }
@@ -123,17 +142,14 @@ async function waitToJoin(context: Context, node: WaitingNode, state: Volume['st
   return undefined;
 }
 
-/** Makes a volume fit to join. Returns undefined if the node has to wait. */
-async function prepareVolume(context: Context, node: WaitingNode, volume: Volume): Promise<Start | undefined> {
-  const { id, dataDir, state } = volume;
+/** Removes the node from the members, and moves its data aside. */
+async function resetVolume(
+  context: Context,
+  node: WaitingNode,
+  { id, dataDir, state }: Volume,
+  { servers, clusterId }: Pick<ClusterEndpoints, 'servers' | 'clusterId'>,
+): Promise<Start> {
   const { logger } = context.options;
-  const found = await findLeader(context, volume);
-  if (found.type === 'wait') return void node.setReason(found.reason);
-  const decision = decideRejoin(volume, found.status);
-  if (decision.type === 'wait') return void node.setReason(decision.reason);
-  const { clusterId, members } = found.status;
-  const servers = members.flatMap((member) => (member.id === id ? [] : (member.url ?? [])));
-  if (decision.type === 'start') return { clusterId, join: { servers, part: 'voter' } };
   const credentials = context.tls?.credentials;
   const { oldDataDir, ...rejoin } = await prepareRejoin({
     dataDir,

@@ -35,8 +35,10 @@ export function findPendingJoin(
 export interface JoinState {
   readonly own: OwnStatus;
   readonly incarnation: string;
-  /** Undefined if the join was finished in an earlier run: the node then accepts any role, and asks for none. */
+  /** Undefined if the join was finished in an earlier run: the node then accepts the role that it has. */
   readonly wanted: JoinSuffrage | undefined;
+  /** `--auto-join` asks for a vote at every start, so it also resumes a join of which the volume has no record. */
+  readonly isAutoJoin: boolean;
   /** Any configuration after this index that omits the node has removed it. */
   readonly addedAt: number | undefined;
 }
@@ -58,7 +60,8 @@ const WAIT_FOR_CHANGE: Wait = { type: 'wait', reason: 'it is waiting for a membe
  * A node is added as a learner, and promoted in a second request. The leader would roll back a single request if the
  * node stalled, and the node could not tell that from a removal.
  */
-export function decideJoinStep({ own, incarnation, wanted, addedAt }: JoinState, leader: MembershipView): JoinStep {
+export function decideJoinStep(state: JoinState, leader: MembershipView): JoinStep {
+  const { own, incarnation, wanted, isAutoJoin, addedAt } = state;
   const { index, phase } = leader.configuration;
   const member = findMember(leader, own.id);
   if (member === undefined) {
@@ -74,8 +77,11 @@ export function decideJoinStep({ own, incarnation, wanted, addedAt }: JoinState,
   if (own.configuration.index !== index || own.lastApplied < index)
     return { type: 'wait', reason: 'it is copying the log from the leader' };
   if (own.isMember !== true) return { type: 'outdated' };
-  const wasDemoted = [member, findMember(own, own.id)].some((each) => each?.origin === 'demoted');
-  if (member.part === 'learner' && (wanted !== 'voter' || wasDemoted)) return { type: 'done', suffrage: 'learner' };
+  const origins = [member.origin, findMember(own, own.id)?.origin];
+  const wantsVote =
+    wanted === undefined ? isAutoJoin && origins.every((origin) => origin === 'added') : wanted === 'voter';
+  if (member.part === 'learner' && (!wantsVote || origins.includes('demoted')))
+    return { type: 'done', suffrage: 'learner' };
   return phase === 'stable' ? { type: 'request', suffrage: 'voter' } : WAIT_FOR_CHANGE;
 }
 

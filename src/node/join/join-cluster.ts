@@ -99,8 +99,10 @@ export class ClusterJoin {
     if (found.type === 'wait') return found;
     const leader = found.status;
     const addedAt = this.#addedAt ?? this.#maybeAddedAt;
-    const step = decideJoinStep({ own: server.status(), incarnation, wanted, addedAt }, leader);
-    this.wasListed ||= step.type === 'done' || findMember(leader, server.id)?.incarnation === incarnation;
+    const isAutoJoin = autoJoin !== undefined;
+    const step = decideJoinStep({ own: server.status(), incarnation, wanted, isAutoJoin, addedAt }, leader);
+    const member = findMember(leader, server.id);
+    this.wasListed ||= step.type === 'done' || (member?.incarnation === incarnation && member.part !== 'leaving');
     switch (step.type) {
       case 'wait':
         return step;
@@ -113,7 +115,7 @@ export class ClusterJoin {
           logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
         return undefined;
       default:
-        return autoJoin === undefined ? this.#leaveToOperator(step, leader) : step;
+        return isAutoJoin ? step : this.#leaveToOperator(step, leader);
     }
   }
 

@@ -4,6 +4,7 @@ import { decideJoinStep, findPendingJoin, type JoinState, type OwnStatus } from 
 import { member } from '../../cli/statuses.ts';
 
 const LEARNER = { part: 'learner' } as const;
+const ADDED = { ...LEARNER, origin: 'added' } as const;
 const VOTER = { part: 'voter' } as const;
 
 /** A configuration with node 1 and, if given, node 9. */
@@ -18,6 +19,8 @@ function logOf(index: number, self?: Partial<MemberStatus>): OwnStatus {
 
 /** Half a log, in which an earlier node 9 is a voter. */
 const PREDECESSOR = { ...logOf(3, VOTER), isMember: false };
+
+const FORGOTTEN = { own: logOf(6, ADDED), wanted: undefined };
 
 describe('a node that wants to vote', () => {
   it.each<[string, Partial<JoinState>, ReturnType<typeof viewOf>, string]>([
@@ -38,12 +41,20 @@ describe('a node that wants to vote', () => {
       viewOf(9, LEARNER),
       'done learner',
     ],
+    [
+      'resumes a forgotten join with --auto-join',
+      { ...FORGOTTEN, isAutoJoin: true },
+      viewOf(6, ADDED),
+      'request voter',
+    ],
+    ['does not if it may have been demoted', { ...FORGOTTEN, isAutoJoin: true }, viewOf(6, LEARNER), 'done learner'],
+    ['does not with --join', FORGOTTEN, viewOf(6, ADDED), 'done learner'],
     ['does not take the place of another directory', {}, viewOf(5, { incarnation: 'other' }), 'replaced'],
     ['cannot stand for an initial member', {}, viewOf(0, { incarnation: null }), 'outdated'],
     ['cannot vote with lost data', { own: { ...logOf(8, VOTER), isOutdated: true } }, viewOf(8, VOTER), 'outdated'],
   ])('%s', (_name, state, leader, expected) => {
     const step = decideJoinStep(
-      { own: logOf(0), incarnation: 'own', wanted: 'voter', addedAt: undefined, ...state },
+      { own: logOf(0), incarnation: 'own', wanted: 'voter', isAutoJoin: false, addedAt: undefined, ...state },
       leader,
     );
     expect('suffrage' in step ? `${step.type} ${step.suffrage}` : step.type).toBe(expected);
