@@ -163,6 +163,7 @@ function suggestNextSteps(
     `Start it as before: ${startCommand}${machineArgument}`,
     `Then, on each remaining node's host: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
     `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
+    'With --auto-join, start this node and the empty ones with their usual flags instead.',
     // `raft node run` would run the machine without the rest of the program, such as its `whileLeader` tasks.
     ...(machineArgument === ''
       ? []

@@ -15,7 +15,7 @@ import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 /** The advice if the nodes with an intact log are not a majority. */
 const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   'raft snapshot save backup.snapshot   # before you stop any of them',
-  'Then start a new cluster from the backup: raft snapshot restore --help',
+  'If the files do not come back, start a new cluster from the backup: raft snapshot restore --help',
 ];
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */

@@ -44,7 +44,7 @@ describe('a node whose log was deleted', () => {
           message: expect.stringContaining('Data files of node1 and node3 were'),
           suggestions: [
             'raft snapshot save backup.snapshot   # before you stop any of them',
-            'Then start a new cluster from the backup: raft snapshot restore --help',
+            'If the files do not come back, start a new cluster from the backup: raft snapshot restore --help',
           ],
         },
       ],
