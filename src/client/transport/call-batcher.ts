@@ -143,7 +143,9 @@ export class CallBatcher {
   async #resendAlone(call: Call, batchResult: ExchangeResult): Promise<ExchangeResult> {
     const result = await this.#sendAlone(call);
     const claimsNoEffect = result.type === 'failed' ? !result.sent : result.status !== 200;
-    return batchResult.type === 'failed' && claimsNoEffect ? batchResult : result;
+    if (batchResult.type !== 'failed' || !claimsNoEffect) return result;
+    // Without the proxy's status, which the caller would take for a refusal of this call too.
+    return { type: 'failed', sent: true, cause: 'connection', reason: batchResult.reason };
   }
 
   /** Calls `abandon` at a call's own timeout or abort signal. Returns cleanup functions. */

@@ -12,7 +12,8 @@ import { logIndex, term } from '../../../src/raft/model/brands.ts';
 async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> {
   const servers: string[] = [];
   for (const listener of listeners) {
-    const server = createServer(listener).listen(0, '127.0.0.1');
+    const server = createServer((request, response) => listener(request, response.setHeader(HEADERS.clusterId, 'c')));
+    server.listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     servers.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
@@ -27,7 +28,7 @@ async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> 
 }
 
 const compacted: RequestListener = (_, response) =>
-  response.writeHead(410).end(JSON.stringify({ error: { code: 'compacted', message: 'Gone.' } }));
+  response.writeHead(410).end(JSON.stringify({ error: { code: 'compacted', message: 'Gone.', suggestions: [] } }));
 
 it.each([
   ['waits for a node that is briefly away', 2, 'served'],
