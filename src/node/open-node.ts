@@ -168,9 +168,10 @@ async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<
   const saved = await readStartupSettings(dataDir).catch(() => undefined);
   const pending = findPendingJoin(options.join, saved?.join, { ...own, hadEntries });
   const wanted = pending?.part === 'none' ? undefined : pending?.part;
+  const hasJoinedAsLearner = wanted === undefined ? saved?.hasJoinedAsLearner : wanted === 'learner' || undefined;
   const saveAsJoined = async () => {
     await removeJoinMark(dataDir);
-    await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
+    await saveStartupSettings(disk, { ...toStartupSettings(options), join: undefined, hasJoinedAsLearner });
   };
   if (wanted === undefined) await saveAsJoined();
   else await saveStartupSettings(disk, toStartupSettings({ ...options, join: pending }));
@@ -190,7 +191,8 @@ async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<
   const onAdded = (index: number | undefined) => saveJoinMark(disk, identity.incarnation, index);
   if (!hadEntries) await onAdded(addedAt);
   const { servers } = options.join;
-  const join = new ClusterJoin({ ...node, dataDir, identity, servers, wanted, addedAt, autoJoin, logger, onAdded });
+  const goal = { wanted, addedAt, resumesUnsavedJoin: autoJoin !== undefined && !hasJoinedAsLearner };
+  const join = new ClusterJoin({ ...node, ...goal, dataDir, identity, servers, autoJoin, logger, onAdded });
   const joined = join.run().then(
     async (obstacle) => {
       if (obstacle === undefined && wanted !== undefined) await saveAsJoined();

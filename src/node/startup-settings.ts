@@ -23,6 +23,8 @@ export interface StartupSettings {
   readonly advertise?: string | undefined;
   /** How to join a running cluster; undefined for an initial member, and once the node has joined. */
   readonly join?: JoinOptions | undefined;
+  /** Set once a join as a learner is finished, so that `--auto-join` does not take it for an interrupted one. */
+  readonly hasJoinedAsLearner?: true | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTlsSettings | undefined;
   /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */

@@ -135,7 +135,7 @@ describe('a defined machine', () => {
     const { getOptions } = await planCluster(2);
     await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
     const cancel = new AbortController();
-    const logger = { info: () => {}, warn: (text: string) => text.endsWith('trying to join.') && cancel.abort() };
+    const logger = { info: () => {}, warn: (text: string) => text.includes('cannot join yet') && cancel.abort() };
     const starting = startNode({ machine: queue, ...getOptions(2), logger, signal: cancel.signal });
     await expect(starting).rejects.toEqual(failure('stopping', 'was cancelled'));
   });

@@ -1,6 +1,7 @@
 // The life of a node under `--auto-join` (docs/internals/decisions/0028-auto-join.md).
 
 import { once } from 'node:events';
+import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -120,6 +121,10 @@ async function waitToJoin(
 ): Promise<Start | undefined> {
   const volume = await readVolume(context.options, state);
   let mayHaveLeft = false;
+  const removeSelf: ProgressRunner = (_client, _view, change) => {
+    mayHaveLeft = true;
+    return change();
+  };
   context.onWaiting?.();
   for (; !context.signal.aborted; await sleep(POLL_MS, context.signal)) {
     await node.lock.requireHeld();
@@ -133,8 +138,7 @@ async function waitToJoin(
       const { clusterId, members } = found.status;
       const servers = members.flatMap(({ id, url }) => (id === volume.id ? [] : (url ?? [])));
       if (decision.type === 'start') return { clusterId, join: { servers, part: 'voter' } };
-      mayHaveLeft = true;
-      return await resetVolume(context, node, volume, { servers, clusterId });
+      return await resetVolume(context, node, volume, { servers, clusterId }, removeSelf);
     } catch (error) {
       node.setReason(describeFailedAttempt(toRaftError(error).message));
     }
@@ -148,6 +152,7 @@ async function resetVolume(
   node: WaitingNode,
   { id, dataDir, state }: Volume,
   { servers, clusterId }: Pick<ClusterEndpoints, 'servers' | 'clusterId'>,
+  withProgress: ProgressRunner,
 ): Promise<Start> {
   const { logger } = context.options;
   const credentials = context.tls?.credentials;
@@ -158,7 +163,7 @@ async function resetVolume(
     certificate: credentials,
     startup: toStartupSettings(context.options),
     lock: node.lock,
-    withProgress: (_client, _view, change) => change(),
+    withProgress,
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
   if (rejoin.join.part === 'learner')

@@ -38,7 +38,7 @@ export interface JoinState {
   /** Undefined if the join was finished in an earlier run: the node then accepts the role that it has. */
   readonly wanted: JoinSuffrage | undefined;
   /** `--auto-join` asks for a vote at every start, so it also resumes a join of which the volume has no record. */
-  readonly isAutoJoin: boolean;
+  readonly resumesUnsavedJoin: boolean;
   /** Any configuration after this index that omits the node has removed it. */
   readonly addedAt: number | undefined;
 }
@@ -61,7 +61,7 @@ const WAIT_FOR_CHANGE: Wait = { type: 'wait', reason: 'it is waiting for a membe
  * node stalled, and the node could not tell that from a removal.
  */
 export function decideJoinStep(state: JoinState, leader: MembershipView): JoinStep {
-  const { own, incarnation, wanted, isAutoJoin, addedAt } = state;
+  const { own, incarnation, wanted, resumesUnsavedJoin, addedAt } = state;
   const { index, phase } = leader.configuration;
   const member = findMember(leader, own.id);
   if (member === undefined) {
@@ -79,7 +79,7 @@ export function decideJoinStep(state: JoinState, leader: MembershipView): JoinSt
   if (own.isMember !== true) return { type: 'outdated' };
   const origins = [member.origin, findMember(own, own.id)?.origin];
   const wantsVote =
-    wanted === undefined ? isAutoJoin && origins.every((origin) => origin === 'added') : wanted === 'voter';
+    wanted === undefined ? resumesUnsavedJoin && origins.every((origin) => origin === 'added') : wanted === 'voter';
   if (member.part === 'learner' && (!wantsVote || origins.includes('demoted')))
     return { type: 'done', suffrage: 'learner' };
   return phase === 'stable' ? { type: 'request', suffrage: 'voter' } : WAIT_FOR_CHANGE;

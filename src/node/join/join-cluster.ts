@@ -9,7 +9,14 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
-import { decideJoinStep, findMember, type JoinSuffrage, type Obstacle, type Wait } from './decide-step.ts';
+import {
+  decideJoinStep,
+  findMember,
+  type JoinState,
+  type JoinSuffrage,
+  type Obstacle,
+  type Wait,
+} from './decide-step.ts';
 
 const POLL_MS = 250;
 
@@ -33,16 +40,13 @@ const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
 
 export type FoundLeader = { readonly type: 'leader'; readonly status: NodeStatus };
 
-export interface JoinContext {
+export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
   readonly server: Pick<Server, 'id' | 'status' | 'ready' | 'isRunning' | 'stopped'>;
   readonly url: string;
   readonly dataDir: string;
   readonly identity: { readonly clusterId: string; readonly incarnation: string };
   /** Base URLs of members. */
   readonly servers: readonly string[];
-  /** See `JoinState`. */
-  readonly wanted: JoinSuffrage | undefined;
-  readonly addedAt: number | undefined;
   /** Set under `--auto-join`, which has its own search for the leader, and never gives up. */
   readonly autoJoin: { findLeader(memberUrls: readonly string[]): Promise<FoundLeader | Wait> } | undefined;
   readonly credentials: Credentials | undefined;
@@ -99,8 +103,7 @@ export class ClusterJoin {
     if (found.type === 'wait') return found;
     const leader = found.status;
     const addedAt = this.#addedAt ?? this.#maybeAddedAt;
-    const isAutoJoin = autoJoin !== undefined;
-    const step = decideJoinStep({ own: server.status(), incarnation, wanted, isAutoJoin, addedAt }, leader);
+    const step = decideJoinStep({ ...this.#context, own: server.status(), incarnation, addedAt }, leader);
     const member = findMember(leader, server.id);
     this.wasListed ||= step.type === 'done' || (member?.incarnation === incarnation && member.part !== 'leaving');
     switch (step.type) {
@@ -115,7 +118,7 @@ export class ClusterJoin {
           logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
         return undefined;
       default:
-        return isAutoJoin ? step : this.#leaveToOperator(step, leader);
+        return autoJoin === undefined ? this.#leaveToOperator(step, leader) : step;
     }
   }
 

@@ -43,18 +43,23 @@ describe('a node that wants to vote', () => {
     ],
     [
       'resumes a forgotten join with --auto-join',
-      { ...FORGOTTEN, isAutoJoin: true },
+      { ...FORGOTTEN, resumesUnsavedJoin: true },
       viewOf(6, ADDED),
       'request voter',
     ],
-    ['does not if it may have been demoted', { ...FORGOTTEN, isAutoJoin: true }, viewOf(6, LEARNER), 'done learner'],
+    [
+      'does not if it may have been demoted',
+      { ...FORGOTTEN, resumesUnsavedJoin: true },
+      viewOf(6, LEARNER),
+      'done learner',
+    ],
     ['does not with --join', FORGOTTEN, viewOf(6, ADDED), 'done learner'],
     ['does not take the place of another directory', {}, viewOf(5, { incarnation: 'other' }), 'replaced'],
     ['cannot stand for an initial member', {}, viewOf(0, { incarnation: null }), 'outdated'],
     ['cannot vote with lost data', { own: { ...logOf(8, VOTER), isOutdated: true } }, viewOf(8, VOTER), 'outdated'],
   ])('%s', (_name, state, leader, expected) => {
     const step = decideJoinStep(
-      { own: logOf(0), incarnation: 'own', wanted: 'voter', isAutoJoin: false, addedAt: undefined, ...state },
+      { own: logOf(0), incarnation: 'own', wanted: 'voter', resumesUnsavedJoin: false, addedAt: undefined, ...state },
       leader,
     );
     expect('suffrage' in step ? `${step.type} ${step.suffrage}` : step.type).toBe(expected);
