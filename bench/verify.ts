@@ -5,12 +5,13 @@
  *
  *   npm run build && npx tsx bench/verify.ts [rounds] [entries]
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startTimed } from './cpu-time.ts';
 import { FRAME_BYTES, writeLargeLog } from './large-log.ts';
-import { plainEnvironment, raftArguments } from './raft.ts';
+import { raftArguments } from './raft.ts';
 
 /** What one run of a program took. */
 interface Run {
@@ -81,47 +82,19 @@ function oneCore(command: readonly string[]): readonly string[] {
 
 async function timeOf(command: readonly string[]): Promise<Run> {
   const begunMs = performance.now();
-  const { ended } = start(command);
-  const times = await ended;
-  return { wallMs: performance.now() - begunMs, cpuMs: cpuMsOf(times) };
+  const cpuMs = await startTimed(command).cpuMs;
+  return { wallMs: performance.now() - begunMs, cpuMs };
 }
 
 /** The most memory that a run holds, in MiB: of a run of its own, because whoever looks takes a part of a core. */
 async function memoryMibOf(command: readonly string[]): Promise<number> {
-  const { child, ended } = start(command);
+  const { child, cpuMs } = startTimed(command);
   let memoryMib = 0;
   const sampling = setInterval(() => {
     memoryMib = Math.max(memoryMib, peakMemoryMib(childOf(child.pid)));
   }, 5);
-  await ended.finally(() => clearInterval(sampling));
+  await cpuMs.finally(() => clearInterval(sampling));
   return memoryMib;
-}
-
-/** Starts a command below a shell, which prints what its children took in the end. */
-function start(command: readonly string[]): {
-  readonly child: ChildProcess;
-  readonly ended: Promise<string>;
-} {
-  const shell = ['-c', '"$@" > /dev/null && times', 'sh', ...command];
-  const child = spawn('sh', shell, { stdio: ['ignore', 'pipe', 'inherit'], env: plainEnvironment() });
-  let times = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (times += text));
-  const ended = new Promise<string>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (code) => {
-      if (code === 0) resolve(times);
-      else reject(new Error(`${command.join(' ')} ended with ${code}`));
-    });
-  });
-  return { child, ended };
-}
-
-/** What the second line of `times` says, such as `0m1.20s 0m0.34s`: the children's time in user and in system mode. */
-function cpuMsOf(times: string): number {
-  const [, children = ''] = times.split('\n');
-  let seconds = 0;
-  for (const [, minutes, rest] of children.matchAll(/(\d+)m([\d.]+)s/g)) seconds += 60 * Number(minutes) + Number(rest);
-  return seconds * 1000;
 }
 
 function childOf(pid: number | undefined): number | undefined {

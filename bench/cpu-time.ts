@@ -1,0 +1,21 @@
+import { type ChildProcess, execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { plainEnvironment } from './raft.ts';
+
+/** Starts a command below a shell, which reports its CPU time in the end. `cpuMs` rejects if the command fails. */
+export function startTimed(command: readonly string[]): {
+  readonly child: ChildProcess;
+  readonly cpuMs: Promise<number>;
+} {
+  const shell = ['-c', '"$@" > /dev/null && times', 'sh', ...command];
+  const run = promisify(execFile)('sh', shell, { env: plainEnvironment() });
+  return { child: run.child, cpuMs: run.then(({ stdout }) => cpuMsOf(stdout)) };
+}
+
+/** What the second line of `times` says, such as `0m1.20s 0m0.34s`: the children's time in user and in system mode. */
+function cpuMsOf(times: string): number {
+  const [, children = ''] = times.split('\n');
+  let seconds = 0;
+  for (const [, minutes, rest] of children.matchAll(/(\d+)m([\d.]+)s/g)) seconds += 60 * Number(minutes) + Number(rest);
+  return seconds * 1000;
+}
