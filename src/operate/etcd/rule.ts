@@ -37,10 +37,11 @@ export function suggestReplacement(
   { etcdctl, advice }: EtcdRuleContext,
 ): readonly string[] {
   const addCommand = `member add ${quoteShellArg(name)} --peer-urls=${quoteShellArg(peerUrls.join(','))}`;
+  if (advice.managesMembers) return [formatStep(name, advice.join)];
   return [
     etcdctl(via, `member remove ${id}`),
     formatStep(name, 'move the data directory aside, and keep it.'),
-    ...(advice.addsMembers ? [] : [etcdctl(via, addCommand)]),
+    etcdctl(via, addCommand),
     formatStep(name, advice.join),
   ];
 }

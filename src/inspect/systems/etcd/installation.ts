@@ -57,9 +57,6 @@ export function findInstallationByCertificate(absolutePath: string): Installatio
   return INSTALLATIONS.find(({ tls }) => tls !== undefined && absolutePath.includes(`${tls.directory}/`));
 }
 
-/** The systemd units that run etcd in the distributions of Rancher. */
-export const RANCHER_UNITS = { k3s: 'k3s', rke2: 'rke2-server' } as const;
-
 /** The kubelet runs a static pod as long as its manifest is in `manifests`. Returns where to keep it to stop the pod. */
 export function getParkedPath(manifest: string): string {
   return manifest.replace(/manifests\/(?=[^/]+$)/, '');

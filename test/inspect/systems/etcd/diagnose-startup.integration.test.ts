@@ -238,18 +238,18 @@ describe('the advice fits an installation below a mounted root', () => {
       ],
     ],
     ['stopped kubeadm', 'var/lib/etcd', 'etc/kubernetes/pki/etcd/ca.crt', ['--initial-cluster-state=existing']],
-    ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', ['ROOT /usr/local/bin/cluster-restore.sh']],
+    ['OpenShift', 'var/lib/etcd', 'etc/kubernetes/manifests/etcd-pod.yaml', ['# Follow "Restoring to']],
     [
       'k3s',
       'var/lib/rancher/k3s/server/db/etcd',
       'other',
-      ['chroot ROOT k3s server --cluster-reset', 'delete node m1'],
+      ['copy ROOT/var/lib/rancher/k3s/server/db/etcd/member/snap/db', 'refuses the reset while "server:" is set'],
     ],
     [
       'RKE2',
       'var/lib/rancher/rke2/server/db/etcd',
       'other',
-      ['systemctl stop rke2-server &&\n  chroot ROOT rke2-killall.sh &&\n  timeout 30 '],
+      ['--etcd-s3=false', '# etcd keeps running after rke2-server stops'],
     ],
     ['a service', 'var/lib/etcd', 'other', ['# Stop etcd on this host first.']],
   ])('%s', async (_, dataDirectory, file, texts) => {

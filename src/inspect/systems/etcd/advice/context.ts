@@ -13,7 +13,7 @@ const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
 const VARIABLE_PATTERN = /"\$\{\w+:\?[^}]*\}"/g;
 
 /** Matches a call of a program that a host may lack. */
-const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl|kubectl|openssl|k3s|rke2|rke2-killall\.sh)(?= |$)/gm;
+const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl)(?= |$)/gm;
 
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
@@ -126,11 +126,6 @@ export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: read
 export function formatAwaitExit(dataDirectory: string): string {
   const isLocked = 'stat -c ":%i " "$@" | grep -qFf - /proc/locks';
   return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd is still running."; sleep 3; done' - ${dataDirectory}/member/*/*`;
-}
-
-/** Returns the command after which etcd finds no snapshot and no database, and so applies its whole log again. */
-export function formatMoveStateAside({ dataDirectory, oldDirectory }: AdviceContext): string {
-  return `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`;
 }
 
 /** Returns `etcdctl` with the flags that reach `members`. Its default endpoint could belong to another cluster. */

@@ -1,14 +1,7 @@
-// The recovery procedures of the distributions of Kubernetes that manage etcd themselves: k3s, RKE2 and OpenShift.
+// Advice for the distributions of Kubernetes that manage etcd themselves: k3s, RKE2 and OpenShift. No test runs them,
+// so it has no commands to paste. It names the file, the known traps and the vendor's procedure.
 
-import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
-import { RANCHER_UNITS } from '../installation.ts';
-import {
-  type AdviceContext,
-  chainAfterChecks,
-  chainCommands,
-  formatAwaitExit,
-  formatMoveStateAside,
-} from './context.ts';
+import type { AdviceContext } from './context.ts';
 
 /** Each procedure is a list of shell commands and comments. */
 export interface Procedures {
@@ -25,74 +18,65 @@ export interface Procedures {
   readonly restoreAlone?: readonly string[];
 }
 
-export function buildRancherProcedures(context: AdviceContext, kind: 'k3s' | 'rke2', root: string): Procedures {
-  const { database, self, dataDirectory, oldDirectory } = context;
-  const service = RANCHER_UNITS[kind];
-  const stop = [`systemctl stop ${service}`, ...(kind === 'rke2' ? ['rke2-killall.sh'] : [])];
-  const whileStopped = (commands: readonly string[]) => [
-    ...(kind === 'rke2' ? ['# etcd outlives rke2-server. rke2-killall.sh stops it, and all pods of this node.'] : []),
-    ...chainAfterChecks(context, [
-      ...stop.map((line) => runBelow(root, line)),
-      formatAwaitExit(dataDirectory),
-      ...commands,
-    ]),
-  ];
-  const start = runBelow(root, `systemctl start ${service}`);
-  const reset = runBelow(root, `${kind} server --cluster-reset`);
-  const databaseDirectory = `/var/lib/rancher/${kind}/server/db`;
-  const stopOthers = `# First stop ${service} on the other servers. Afterwards, move away their ${databaseDirectory} and start them.`;
+type RancherKind = 'k3s' | 'rke2';
+
+const RANCHER_MANUALS = {
+  k3s: '"k3s etcd-snapshot" in the k3s documentation',
+  rke2: '"Backup and Restore" in the RKE2 documentation',
+} as const;
+
+export function buildRancherProcedures({ database, dataDirectory }: AdviceContext, kind: RancherKind): Procedures {
   const restoresBackup = database?.isReadable !== true;
-  const copy = `${databaseDirectory}/state-${database?.consistentIndex}.db`;
-  const backup = restoresBackup ? requireVariable('BACKUP', `a file in ${databaseDirectory}/snapshots`) : copy;
-  // These programs restore only a backup, which is a database followed by its SHA-256.
-  const file = `${dataDirectory}/member/snap/db`;
-  const appendHash = `(cat ${file} && openssl dgst -sha256 -binary ${file}) > ${quoteShellArg(root + copy)}`;
-  const directory = quoteShellArg(`${root}${databaseDirectory}/etcd`);
-  // The name of a member is that of its node and a random suffix.
-  const node = quoteOrRequire(self?.name?.replace(/-[0-9a-f]{8}$/, ''), 'NODE', 'the name of this node');
+  const stopNote =
+    kind === 'rke2'
+      ? ['# etcd keeps running after rke2-server stops. rke2-killall.sh stops it, and all pods of this node.']
+      : [];
+  const restore = restoresBackup
+    ? describeRancherRestore(kind, `$BACKUP (rescued.db, or a file in /var/lib/rancher/${kind}/server/db/snapshots)`)
+    : [
+        `# Stop etcd, and copy ${dataDirectory}/member/snap/db. ${kind} needs a hash at the end of the copy: append the output of openssl dgst -sha256 -binary.`,
+        ...describeRancherRestore(kind, 'that copy'),
+      ];
   return {
     rejoin: [
-      '# kubectl must reach another server. Deleting the node removes its etcd member and its labels.',
-      ...whileStopped([
-        `kubectl delete node ${node} --ignore-not-found`,
-        `mv -T ${directory} ${directory}-old-$(date +%s)`,
-      ]),
-      `# Set "server:" in /etc/rancher/${kind}/config.yaml to another server, or this one starts empty. Then: ${start}`,
+      `# Stop ${kind}, delete this node from Kubernetes, and move ${dataDirectory} aside. Then join it as a new server, as the ${kind} documentation describes.`,
+      `# "server:" in /etc/rancher/${kind}/config.yaml must name another server, or this one starts an empty cluster.`,
+      ...stopNote,
     ],
-    restore: [
-      stopOthers,
-      ...whileStopped([
-        ...(restoresBackup ? [] : [appendHash]),
-        `${reset} --cluster-reset-restore-path=${backup}`,
-        start,
-      ]),
-    ],
+    restore: [...restore, ...stopNote],
     restoresBackup,
-    rebuild: whileStopped([formatMoveStateAside(context), start]),
-    continueAlone: [stopOthers, ...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, reset, start])],
+    rebuild: [`# Stop ${kind}, move ${dataDirectory}/member/snap aside, and start it again.`, ...stopNote],
+    continueAlone: [
+      `# Stop all servers, and keep a copy of ${dataDirectory}. Then use --cluster-reset without a snapshot: see ${RANCHER_MANUALS[kind]}.`,
+      warnOfServerSetting(kind),
+      ...stopNote,
+    ],
   };
 }
 
-export function buildOpenShiftProcedures(context: AdviceContext, root: string): Procedures {
-  const backup = requireVariable('BACKUP', 'a directory that cluster-backup.sh wrote');
-  const saveFiles = `cp -aT ${context.dataDirectory}/member ${context.oldDirectory}`;
+export function describeRancherRestore(kind: RancherKind, file: string): readonly string[] {
+  return [
+    `# Follow ${RANCHER_MANUALS[kind]}, with ${file} as --cluster-reset-restore-path.`,
+    warnOfServerSetting(kind),
+    '# If snapshots go to S3, a local file needs --etcd-s3=false.',
+  ];
+}
+
+function warnOfServerSetting(kind: RancherKind): string {
+  return `# ${kind} refuses the reset while "server:" is set in /etc/rancher/${kind}/config.yaml.`;
+}
+
+export function buildOpenShiftProcedures({ dataDirectory }: AdviceContext): Procedures {
   return {
     rejoin: [
       '# Follow "Replacing an unhealthy etcd member" in the OpenShift manual: its operator manages the members.',
     ],
     restore: [
-      '# "Restoring to a previous cluster state" in the OpenShift manual has the steps before and after this one.',
-      runBelow(root, `/usr/local/bin/cluster-restore.sh ${backup}`),
+      '# Follow "Restoring to a previous cluster state" in the OpenShift manual. It needs a directory that cluster-backup.sh wrote, not a single file.',
     ],
     restoresBackup: true,
     continueAlone: [
-      '# First stop etcd on the other hosts. The script requires OpenShift 4.18 or later.',
-      ...chainCommands([saveFiles, runBelow(root, '/usr/local/bin/quorum-restore.sh')]),
+      `# Keep a copy of ${dataDirectory}/member, and stop etcd on the other hosts. Then follow the OpenShift manual on quorum-restore.sh, which requires 4.18 or later.`,
     ],
   };
-}
-
-/** Makes a command act on the host that is mounted at `root`, and not on the one that has mounted it. */
-function runBelow(root: string, command: string): string {
-  return root === '' ? command : `chroot ${quoteShellArg(root)} ${command}`;
 }

@@ -6,15 +6,13 @@ import type { ForeignMember } from '../../foreign-entry.ts';
 import { findFact } from '../../log-format.ts';
 import { formatTlsFlags, getParkedPath } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
+import { type AdviceContext, chainAfterChecks, discardIfStale, formatAwaitExit, formatEtcdctl } from './context.ts';
 import {
-  type AdviceContext,
-  chainAfterChecks,
-  discardIfStale,
-  formatAwaitExit,
-  formatEtcdctl,
-  formatMoveStateAside,
-} from './context.ts';
-import { buildOpenShiftProcedures, buildRancherProcedures, type Procedures } from './distributions.ts';
+  buildOpenShiftProcedures,
+  buildRancherProcedures,
+  describeRancherRestore,
+  type Procedures,
+} from './distributions.ts';
 
 /** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
 const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
@@ -38,8 +36,8 @@ const UNKNOWN_MEMBERS_NOTE =
 export function buildProcedures(context: AdviceContext): Procedures {
   const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
   if (installation?.kind === 'k3s' || installation?.kind === 'rke2')
-    return buildRancherProcedures(context, installation.kind, installation.root);
-  if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context, installation.root);
+    return buildRancherProcedures(context, installation.kind);
+  if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context);
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
   const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
   const whileStopped = (commands: readonly string[]) => [
@@ -82,7 +80,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
     ]),
     restore: [...restoreCluster(members), ...(members.length === 1 ? [] : [otherMembersNote])],
     restoresBackup,
-    rebuild: whileStopped([formatMoveStateAside(context), ...start]),
+    // Without a snapshot and a database, etcd applies its whole log again.
+    rebuild: whileStopped([
+      `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`,
+      ...start,
+    ]),
     continueAlone: [...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]), ADD_MEMBERS_NOTE],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
@@ -171,11 +173,11 @@ function formatMemberFlags(
 export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
   const hasHash = findFact(report.facts, 'hash') !== undefined;
   if (hasHash && !report.isKubernetes) return [];
-  const [, root, program] = /^'?(.*)\/var\/lib\/rancher\/(k3s|rke2)\//.exec(quotedPath) ?? [];
-  if (hasHash && root === '')
+  const program = (['k3s', 'rke2'] as const).find((kind) => quotedPath.includes(`/var/lib/rancher/${kind}/`));
+  if (hasHash && program !== undefined)
     return [
-      `To restore it, and lose all later writes, stop ${program} on all servers. Then:`,
-      `  ${program} server --cluster-reset --cluster-reset-restore-path=${quotedPath}`,
+      'To restore it, and lose all later writes:',
+      ...describeRancherRestore(program, quotedPath).map((line) => `  ${line}`),
     ];
   const noHashNote =
     'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: if this is a backup, it is truncated.';
