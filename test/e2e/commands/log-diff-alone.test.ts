@@ -41,11 +41,11 @@ it('fails without a recovery for a member that is damaged or was removed', async
   }
 });
 
-it('restores the data of a learner, from which etcd cannot force a new cluster', async () => {
+it('restores a learner as the only member, because etcd cannot force a new cluster from it', async () => {
   const directory = temporaryDirectory();
   unpackFixture('etcd/learner.tar.br', directory);
   const { stdout } = await diff('--alone', directory);
-  expect(stdout).toMatch(/is a learner.*\n {2}etcdutl snapshot restore/s);
+  expect(stdout).toMatch(/was a learner.*\n {2}etcdutl snapshot restore.* --initial-cluster [^, ]+ /s);
   expect(stdout).not.toMatch(/^[^#\n]*--force-new-cluster/m);
 });
 

@@ -36,7 +36,9 @@ const UNLISTED_MEMBER_WARNING =
 
 const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 
-const LEARNER_NOTE = '# This is a learner, so --force-new-cluster would panic. Restore its data on every member.';
+/** etcd 3.5.1 to 3.5.19 do not record a promotion in the database, so the member may be a voter. */
+const LEARNER_NOTE =
+  '# This member is or was a learner, and --force-new-cluster works only for a voter. A restore works for both.';
 
 const LEARNER_DEFRAG_NOTE =
   'If a learner refuses the defrag, stop it and run `etcdutl defrag --data-dir DIR` as the owner of its files. Then start it, and clear the alarm again.';
@@ -192,9 +194,10 @@ function getRecordedProgress({ database }: AdviceContext): RecordedProgress | un
 }
 
 function listLearnerRecovery(context: AdviceContext): readonly string[] {
-  if (canRestoreAllCommits(context)) return [LEARNER_NOTE, ...listDatabaseRestore(context)];
-  const { restore } = buildProcedures({ ...context, database: undefined });
-  return [LEARNER_NOTE, ...formatSalvage(context, [context.salvageSource]), ...restore];
+  const database = canRestoreAllCommits(context) ? context.database : undefined;
+  const { restore, restoreAlone = restore } = buildProcedures({ ...context, database });
+  const salvage = database === undefined ? formatSalvage(context, [context.salvageSource]) : [];
+  return [LEARNER_NOTE, ...salvage, ...restoreAlone, ...noteAlarms(context, database?.alarms)];
 }
 
 /**
