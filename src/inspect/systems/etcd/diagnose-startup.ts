@@ -144,6 +144,7 @@ function describeStartup(
   const isAlone = members.length === 1;
   const notChecked = [
     'its settings, certificates and file permissions',
+    'free disk space',
     'the contents of keys and requests',
     ...(isAlone ? [] : ['whether the other members have removed it']),
   ];

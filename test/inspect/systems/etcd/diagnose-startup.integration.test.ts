@@ -66,6 +66,10 @@ describe('a member with intact files', () => {
     expect((await verifyCommands(setVersion('3.5.0'), ...commands)).failure).toMatch(failure);
   });
 
+  it('may still lack disk space', async () => {
+    expect((await verifyCommands(setVersion('3.5.0'))).notChecked).toContain('free disk space');
+  });
+
   it('serves after its alarm was cleared', async () => {
     expect((await verifyCommands(setVersion('3.5.0'), alarm(1n, 1n), alarm(2n, 1n))).ok).toBe(true);
   });
