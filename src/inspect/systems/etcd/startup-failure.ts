@@ -4,6 +4,8 @@ import type { MemberFiles, StartFromSnapshot } from './member-files.ts';
 /** The reason why an etcd member would not start, would lose data, or would start despite damage. */
 export interface StartupFailure {
   readonly text: string;
+  /** The error with which the known versions of etcd exit. */
+  readonly etcdError?: string;
   /** Caveats, printed before the repair steps. */
   readonly notes?: readonly string[];
   /** What to suggest: `replace` the member (the default), `add again` if it was removed, `free space`, or `none`. */
@@ -15,7 +17,13 @@ export interface StartupFailure {
 /** Predicts why etcd would fail on a member's files. An unknown version fails only if all known ones do. */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
   const failures = memberFiles.starts.map((start) => findFailureFrom({ ...memberFiles, ...start }, log));
-  return failures.includes(undefined) ? undefined : failures[0];
+  const failure = failures.includes(undefined) ? undefined : failures[0];
+  if (failure?.etcdError === undefined) return failure;
+  // Versions fail on the same files with different errors.
+  return {
+    ...failure,
+    text: memberFiles.isVersionKnown ? `${failure.text}: "${failure.etcdError}"` : `${failure.text}.`,
+  };
 }
 
 /** Makes the checks in etcd's own order. */
@@ -124,7 +132,7 @@ function findAlarm({ database, alarms }: MemberFiles, { facts }: CheckedLog): St
 }
 
 function createWontStartFailure(reason: string, etcdError: string): StartupFailure {
-  return { text: `etcd would not start, because ${reason}: "${etcdError}"` };
+  return { text: `etcd would not start, because ${reason}`, etcdError };
 }
 
 /** Detects damage that etcd would truncate as a torn tail: a zeroed sector, or a record that overruns the file. */

@@ -47,6 +47,13 @@ describe('without a snapshot file and a database', () => {
     expect((await verify(join(FIXTURES, 'no-snap-3.7'))).failure).toContain('failed to recover v3 backend');
   });
 
+  it('no error is quoted for a purged log, which does not show the version', async () => {
+    await using dir = await TempDir.make();
+    const log = new WalWriter().begin().put(9, 2).snapshot(9, 2).state(2, 9).file();
+    await dir.write('member/wal/0000000000000001-0000000000000009.wal', log);
+    expect((await verify(dir.path)).failure).toMatch(/^etcd would not start, because [^"]+$/);
+  });
+
   it('an unknown version gets the rule of neither', async () => {
     const { ok, verdict, notChecked } = await verifyCommands(setVersion('3.9.0'), field(999, message(1n)));
     expect([ok, verdict]).toEqual([true, expect.not.stringContaining('would start')]);
