@@ -50,8 +50,7 @@ const REFILL_WARNING =
 const DATABASE_AHEAD_NOTE =
   "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
 
-const RESTORE_INSTEAD_NOTE =
-  '# Restore the database instead. The cluster gets a new ID, and loses any v2 keys. The old files are kept.';
+const RESTORE_INSTEAD_NOTE = '# Restore the database instead. The cluster gets a new ID. The old files are kept.';
 
 const UPGRADE_FIRST_NOTE = '# If you run one of those versions, upgrade etcd first.';
 

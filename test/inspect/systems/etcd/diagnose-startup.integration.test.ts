@@ -203,6 +203,14 @@ describe('a member with a damaged database', () => {
     expect(await advise(root, 'kubernetes')).toMatch(steps);
   });
 
+  it.each([
+    ['kubernetes', true],
+    ['no-snap-3.7', false],
+  ])('the restore of %s warns of v2 keys and an old etcdutl: %s', async (fixture, isOld) => {
+    await using root = await TempDir.make();
+    expect(/drops all keys of the v2 API.*etcdutl 3\.5\.10/s.test(await advise(root, fixture))).toBe(isOld);
+  });
+
   it('keeps its manifest if BACKUP is not set', async () => {
     await using root = await TempDir.make();
     const block = (await advise(root, 'no-snap-3.7')).replace(/^\S.*/gm, '');

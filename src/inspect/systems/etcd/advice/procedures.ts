@@ -21,7 +21,13 @@ const OTHER_MEMBERS_NOTE =
   '# Do the same on each member, from the same file, with its name and URL from --initial-cluster.';
 
 /** The etcdctl of 3.4 can restore too, but it leaves the old members in the database. */
-const ETCDUTL_NOTE = '# etcd 3.4 has no etcdutl. Get it from a 3.5 release: https://github.com/etcd-io/etcd/releases';
+const ETCDUTL_NOTE =
+  '# etcd 3.4 has no etcdutl. Get it from a 3.5 release, 3.5.10 or later: https://github.com/etcd-io/etcd/releases';
+
+const BUMP_REVISION_NOTE = '# --bump-revision needs etcdutl 3.5.10 or later.';
+
+const V2_KEYS_NOTE =
+  '# A restore drops all keys of the v2 API (--enable-v2), which Patroni can use. They are only in the old log and *.snap files.';
 
 const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
@@ -51,11 +57,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const id = quoteOrRequire(self?.id, 'MEMBER_ID', 'the ID of this member in etcdctl member list');
   const restoresBackup = database?.isReadable !== true;
   const databasePath = context.databaseCopy ?? `${dataDirectory}/member/snap/db`;
-  const source = restoresBackup
-    ? `${requireVariable('BACKUP', 'the backup file')}${BUMP_REVISION_FLAGS}`
-    : `${databasePath} --skip-hash-check${manifest || database.isKubernetes ? BUMP_REVISION_FLAGS : ''}`;
+  const file = restoresBackup ? requireVariable('BACKUP', 'the backup file') : `${databasePath} --skip-hash-check`;
+  const bumpsRevision = restoresBackup || manifest !== undefined || database.isKubernetes;
+  const source = `${file}${bumpsRevision ? BUMP_REVISION_FLAGS : ''}`;
   const restoreCluster = (newMembers: readonly ForeignMember[]) => [
-    ...(context.clusterVersion.startsWith('3.4.') ? [ETCDUTL_NOTE] : []),
+    ...listVersionNotes(context.clusterVersion, bumpsRevision),
     ...whileStopped([
       `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
@@ -88,6 +94,13 @@ export function buildProcedures(context: AdviceContext): Procedures {
     continueAlone: [...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]), ADD_MEMBERS_NOTE],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
+}
+
+/** `clusterVersion` is empty if it is unknown. Since 3.6, etcd has no v2 keys, and its etcdutl has all flags. */
+function listVersionNotes(clusterVersion: string, bumpsRevision: boolean): readonly string[] {
+  if (clusterVersion.startsWith('3.4.')) return [V2_KEYS_NOTE, ETCDUTL_NOTE];
+  if (Number(clusterVersion.split('.')[1]) >= 6) return [];
+  return [V2_KEYS_NOTE, ...(bumpsRevision ? [BUMP_REVISION_NOTE] : [])];
 }
 
 /** A comment to read first, and the lines that stop etcd, and that start it: as before, as a new member, and as the only member. */
@@ -184,7 +197,7 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
   return [
     ...(hasHash ? [] : [noHashNote]),
     'To restore it into a new data directory, without any later writes:',
-    ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report),
+    ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report, report.isKubernetes),
   ];
 }
 
@@ -211,16 +224,21 @@ export function formatSalvage({ installation }: AdviceContext, quotedPaths: read
 
 /** Returns the command that restores the output of `raft log salvage`, whose last revision may have been passed. */
 export function formatSalvagedRestore(path: string, members: readonly ForeignMember[]): readonly string[] {
-  return formatFileRestore(`${quoteShellArg(path)}${BUMP_REVISION_FLAGS}`, { isKubernetes: false, members });
+  return formatFileRestore(quoteShellArg(path), { members, clusterVersion: '' }, true);
 }
 
 function formatFileRestore(
   source: string,
-  { isKubernetes, members: storedMembers }: Pick<EtcdDatabaseReport, 'isKubernetes' | 'members'>,
+  { members: storedMembers, clusterVersion }: Pick<EtcdDatabaseReport, 'members' | 'clusterVersion'>,
+  bumpsRevision: boolean,
 ): readonly string[] {
   const members = discardIfStale(storedMembers);
-  const command = `  etcdutl snapshot restore ${source}${isKubernetes ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
-  if (members.length === 0) return [command, `  ${UNKNOWN_MEMBERS_NOTE}`];
-  const note = members.length === 1 ? [] : [`  ${OTHER_MEMBERS_NOTE}`, `  ${USED_TOKEN_NOTE}`];
-  return [`${command} \\`, `    ${formatMemberFlags(members[0], members)}`, ...note];
+  const command = `etcdutl snapshot restore ${source}${bumpsRevision ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
+  return [
+    ...(members.length === 0
+      ? [command, UNKNOWN_MEMBERS_NOTE]
+      : [`${command} \\`, `  ${formatMemberFlags(members[0], members)}`]),
+    ...(members.length > 1 ? [OTHER_MEMBERS_NOTE, USED_TOKEN_NOTE] : []),
+    ...listVersionNotes(clusterVersion, bumpsRevision),
+  ].map((line) => `  ${line}`);
 }
