@@ -2,12 +2,12 @@
 
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import { formatServerList, type LogMetadata, type StateMetadata } from '../../inspect/model/metadata.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import type { IndexName } from '../../inspect/source/locate.ts';
 import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
-import type { ForeignFact } from '../../inspect/systems/log-format.ts';
 import { sum } from '../../lib/math.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -15,6 +15,8 @@ import { isPreallocated } from '../../logfmt/damage.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
+
+const CHECKED_TEXTS = { structure: 'structure, not values', partly: 'only partly, because etcd is writing to it' };
 
 type ColumnName = keyof typeof COLUMN_WIDTHS | 'command';
 
@@ -70,11 +72,25 @@ export function renderVerifyReport(report: VerifyReport): string {
 }
 
 /** Formats the metadata of a log of etcd, Consul, Nomad or Vault. */
-export function formatLogSummary({ system, facts }: ForeignLogMetadata): string {
-  return `${system}: ${facts.map(formatFact).join(', ')}`;
+export function formatLogSummary({ system, metadata }: ForeignLogMetadata): string {
+  return `${system}: ${listFacts(metadata).map(formatFact).join(', ')}`;
 }
 
-function formatFact({ name, value }: ForeignFact): string {
+type Fact = readonly [name: string, value: string];
+
+function listFacts(metadata: LogMetadata & StateMetadata): readonly Fact[] {
+  const { servers, checked } = metadata;
+  const shown = {
+    ...metadata,
+    servers: servers && formatServerList(servers),
+    checked: checked && CHECKED_TEXTS[checked],
+  };
+  return Object.entries(shown)
+    .filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => [name, value === true ? 'yes' : String(value)]);
+}
+
+function formatFact([name, value]: Fact): string {
   if (name === 'hash') return value === 'right' ? 'SHA-256 matches' : 'SHA-256 does not match';
   if (name === 'keys') return pluralize(Number(value), 'key');
   if (name === 'bytes' || name === 'stateBytes') return `${value} bytes${name === 'bytes' ? '' : ' of state'}`;
@@ -88,10 +104,10 @@ export function formatFactName(name: string): string {
 
 /** Returns the metadata and the outcome as one JSON object. The outcome's keys override facts of the same name. */
 export function toLogSummaryJson(
-  { system, facts }: ForeignLogMetadata,
+  { system, metadata }: ForeignLogMetadata,
   { ok, failure, verdict, notChecked, advice }: VerifyOutcome,
 ): object {
-  const factFields = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
+  const factFields = Object.fromEntries(listFacts(metadata));
   return { system, ...factFields, ok, failure, verdict, notChecked, advice };
 }
 
@@ -101,16 +117,16 @@ export function separateCommandBlocks(advice: readonly string[]): readonly strin
 }
 
 /** Renders the report on a backup, or on a database stored next to a log. */
-export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
-  const factList = facts.map(formatFact).join(', ');
+export function renderStateFileReport({ file, ok, metadata, problems }: StateFileReport): string {
+  const factList = listFacts(metadata).map(formatFact).join(', ');
   return [
     `${file}: ${[ok ? 'ok' : 'DAMAGED', factList].filter(Boolean).join(', ')}`,
     ...problems.map((text) => `  ${text}`),
   ].join('\n');
 }
 
-export function toStateFileJson({ file, ok, facts, problems }: StateFileReport, advice?: readonly string[]): object {
-  const factFields = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
+export function toStateFileJson({ file, ok, metadata, problems }: StateFileReport, advice?: readonly string[]): object {
+  const factFields = Object.fromEntries(listFacts(metadata));
   return { file, ok, ...factFields, problems, ...(advice === undefined ? {} : { advice }) };
 }
 

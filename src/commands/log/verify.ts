@@ -109,7 +109,7 @@ async function verifyStateFile(name: string): Promise<StateFileCheck | undefined
     return { ...check, advice, report: { ...check.report, file: name } };
   } catch (error) {
     if (!(error instanceof DamagedArchiveError)) throw error;
-    const report = { file: name, ok: false, facts: [], problems: [error.problem] };
+    const report = { file: name, ok: false, metadata: {}, problems: [error.problem] };
     return { report, system: 'unknown', advice: ['Use another backup.'] };
   }
 }

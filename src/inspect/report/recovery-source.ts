@@ -15,7 +15,7 @@ import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { readSurvivor, suggestPeersRecovery } from '../systems/hashicorp/startup/peers-recovery.ts';
-import { findFact, type RescueDiagnosis } from '../systems/log-format.ts';
+import type { RescueDiagnosis } from '../systems/log-format.ts';
 import type { DiffSummary, ServerLog } from './diff.ts';
 import { isNewerPosition, type LogStanding } from './log-standing.ts';
 
@@ -86,7 +86,7 @@ export async function examineLog(log: NamedLog, onProgress: OnProgress = () => {
   const isInPlace = location.kind === 'directory' || name === format.fileName;
   if (format.library !== 'hashicorp/raft' || !isInPlace) return { ...log, outcome };
   const files = createServerFiles(join(path, format.system === 'raft-wal' ? '../..' : '..'));
-  return { ...log, outcome, survivor: await readSurvivor(files, outcome.summary?.facts) };
+  return { ...log, outcome, survivor: await readSurvivor(files, outcome.summary?.metadata) };
 }
 
 /** Chooses the best intact server, or a saved state if that is newer. Errors: `configuration`. */
@@ -163,7 +163,7 @@ function isProgressUnknown({ recorded, logExtent }: ServerData): boolean {
 /** Whether intact voters of etcd form a majority. Their logs then contain every acknowledged write. */
 function hasIntactMajority(candidates: readonly Candidate[]): boolean {
   const voters = candidates.filter(({ isUsable, log }) => isUsable && !log.outcome?.isLearner);
-  const voterIds = new Set(voters.map(({ log }) => findFact(log.outcome?.summary?.facts ?? [], 'member')));
+  const voterIds = new Set(voters.map(({ log }) => log.outcome?.summary?.metadata.member));
   const memberIds = [...new Set(candidates.flatMap(({ data }) => data.recorded?.memberIds ?? []))];
   // A single member may be a copy from before the others joined.
   return memberIds.filter((id) => voterIds.has(id)).length > Math.max(1, memberIds.length / 2);

@@ -8,7 +8,6 @@ import { createLogProgress, type OnProgress } from '../source/progress.ts';
 import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
 import { LogSurvey } from '../systems/etcd/salvage/log-survey.ts';
 import type { ForeignMember, LogEntry } from '../systems/foreign-entry.ts';
-import { findFact } from '../systems/log-format.ts';
 
 /** Consecutive entries. */
 export interface LogPart {
@@ -47,8 +46,8 @@ export async function surveyLog(location: LogLocation, applied: Applied, onProgr
     },
   });
   await scan.readAll();
-  const { committedThrough, facts, startsFromNonEmptyState } = scan.reader;
-  const isSelf = ({ id }: ForeignMember) => id === findFact(facts, 'member');
+  const { committedThrough, metadata, startsFromNonEmptyState } = scan.reader;
+  const isSelf = ({ id }: ForeignMember) => id === metadata.member;
   const current = [...members.values()].filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
   // An only member commits whatever it has written, although it records that later.
   const isAlone = current.length === 1 && knownThrough >= lastIndex;
@@ -64,7 +63,7 @@ export async function surveyLog(location: LogLocation, applied: Applied, onProgr
       parts.push({ location, survey: new LogSurvey(entry.index), isFromBirth });
     parts.at(-1)?.survey.add(entry);
   });
-  return { parts, clusterId: findFact(facts, 'cluster'), members: current, uncommitted };
+  return { parts, clusterId: metadata.cluster, members: current, uncommitted };
 }
 
 /** Decoding an entry is slow, and a change of members is short. */

@@ -1,6 +1,7 @@
 // The interface to any log: a native one (this project's) or a foreign one (etcd, Consul, Nomad, Vault).
 
 import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
+import type { LogMetadata } from '../model/metadata.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
 import type { PrefixOptions } from '../report/tally.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
@@ -13,7 +14,7 @@ import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
-export interface VerifyOutcome extends Omit<StartupDiagnosis, 'stateReports'> {
+export interface VerifyOutcome extends Omit<StartupDiagnosis, 'stateReports' | 'metadata'> {
   /** Whether a node would start with this log. */
   readonly ok: boolean;
   /** The system that wrote a foreign log, and the metadata that the log contains, such as its cluster id. */
@@ -36,7 +37,7 @@ export interface StateFileCheck {
 
 export interface ForeignLogMetadata {
   readonly system: string;
-  readonly facts: readonly { readonly name: string; readonly value: string }[];
+  readonly metadata: LogMetadata;
 }
 
 /** The disk usage of a database and of the log next to it. */

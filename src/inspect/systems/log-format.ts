@@ -4,6 +4,7 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
+import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
 import type { PrefixOptions } from '../report/tally.ts';
 import type { KeyUsage } from './etcd/key-usage.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
@@ -28,20 +29,6 @@ export interface ForeignFile {
   readonly isLast: boolean;
 }
 
-/** A named piece of metadata about a log or a database, such as the term or the member ID. */
-export interface ForeignFact {
-  readonly name: string;
-  readonly value: string;
-}
-
-export function createFact(name: string, value: string | number | bigint): ForeignFact {
-  return { name, value: String(value) };
-}
-
-export function findFact(facts: readonly ForeignFact[], name: string): string | undefined {
-  return facts.find((fact) => fact.name === name)?.value;
-}
-
 /**
  * Reads the files of one log in order, carrying state from each file to the next. Reading the last file again resumes
  * after its last valid record, so that a growing log can be followed.
@@ -52,7 +39,7 @@ export interface ForeignReader {
   readonly catalog?: { readonly name: string; readonly read: () => ReadSteps<void> };
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
-  readonly facts: readonly ForeignFact[];
+  readonly metadata: LogMetadata;
   /** Whether the log shows that the server had data before the first entry, as after a restore from a backup. */
   readonly startsFromNonEmptyState?: boolean;
   /** Whether enough entries have been read to determine `startsFromNonEmptyState`. */
@@ -89,7 +76,7 @@ export interface CheckedLog {
   readonly ok: boolean;
   /** Whether all files of the log were read, and not just one of several. */
   readonly hasAllFiles: boolean;
-  readonly facts: readonly ForeignFact[];
+  readonly metadata: LogMetadata;
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
   /** The position of the first entry; undefined if there are no entries. */
@@ -104,8 +91,7 @@ export interface CheckedLog {
 /** The result of checking a server's database or a backup of it. */
 export interface StateReport {
   readonly ok: boolean;
-  /** Metadata of the database, such as its revision and its number of keys. */
-  readonly facts: readonly ForeignFact[];
+  readonly metadata: StateMetadata;
   /** The problems found, each a sentence without the final period. */
   readonly problems: readonly string[];
 }
@@ -123,7 +109,7 @@ export interface StartupDiagnosis {
   /** The reports of the databases and snapshots that were checked, by path. */
   readonly stateReports: ReadonlyMap<string, StateReport>;
   /** Metadata that the log lacks and the other files have, such as the servers in a snapshot. */
-  readonly facts?: readonly ForeignFact[];
+  readonly metadata?: LogMetadata;
   /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
   /** Whether a cluster can still recover from this data, because the failure lies elsewhere, as in `node-id`. */

@@ -3,7 +3,6 @@ import { formatInspectRow, renderStateFileReport } from '../../../src/cli/log/lo
 import { formatEntrySummary } from '../../../src/inspect/entry/entry-summary.ts';
 import { inspectLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
-import { createFact } from '../../../src/inspect/systems/log-format.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 
 /** The line of the damage in a log of the fixtures. */
@@ -29,13 +28,8 @@ describe('a line of damage', () => {
 });
 
 it('reports the counts and the hash of a backup in words', () => {
-  const facts = [
-    createFact('revision', 3),
-    createFact('keys', 1),
-    createFact('bytes', 99),
-    createFact('hash', 'right'),
-  ];
-  expect(renderStateFileReport({ file: 'a.db', ok: true, facts, problems: [] })).toBe(
+  const metadata = { revision: 3, keys: 1, bytes: 99, hash: 'right' } as const;
+  expect(renderStateFileReport({ file: 'a.db', ok: true, metadata, problems: [] })).toBe(
     'a.db: ok, revision 3, 1 key, 99 bytes, SHA-256 matches',
   );
 });

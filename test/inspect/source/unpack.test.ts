@@ -130,6 +130,6 @@ describe('a file beside the log of a server', () => {
     const path = fixturePath(`consul/raft/snapshots/2-40-1798119119572${file}`);
     expect(await readStateFileKeys(path, () => true)).toMatchObject({ index: 40n, term: 2n });
     const check = await checkStateFile(path, 'NAME');
-    expect(check?.report).toMatchObject({ ok: true, facts: [{ name: 'index', value: '40' }] });
+    expect(check?.report).toMatchObject({ ok: true, metadata: { index: 40n } });
   });
 });

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { addCaller } from '../../systems/foreign-entry.ts';
 import type { NomadTokens } from '../../systems/hashicorp/nomad/tokens.ts';
-import { type ForeignReader, findFact } from '../../systems/log-format.ts';
+import type { ForeignReader } from '../../systems/log-format.ts';
 import type { SegmentFile } from '../locate.ts';
 import type { LogItem } from '../log-file.ts';
 import { createServerFiles } from './server-files.ts';
@@ -14,7 +14,7 @@ export function createCallerNamer(reader: ForeignReader, segment: SegmentFile): 
   let nextIndex = 1n;
   let hasReadSnapshots = false;
   return async (items) => {
-    if (items.length === 0 || findFact(reader.facts, 'program') !== 'Nomad') return items;
+    if (items.length === 0 || reader.metadata.program !== 'Nomad') return items;
     loadedTokens ??= new (await import('../../systems/hashicorp/nomad/tokens.ts')).NomadTokens();
     const tokens = loadedTokens;
     const namedItems = [...items];

@@ -6,7 +6,7 @@ import type { IndexerOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
-import { type CheckedLog, type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
+import type { CheckedLog, ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
@@ -68,11 +68,11 @@ export class ForeignSource implements LogSource {
     };
     const directory = dirname(this.#location.segments[0].path);
     const files = createServerFiles(directory);
-    const { stateReports, facts = [], failure, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
+    const { stateReports, metadata, failure, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
     const ok = checkedLog.ok && failure === undefined && [...stateReports.values()].every((state) => state.ok);
     return {
       ok,
-      summary: { system: this.system, facts: [...checkedLog.facts, ...facts] },
+      summary: { system: this.system, metadata: { ...checkedLog.metadata, ...metadata } },
       states: [...stateReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
       failure,
       ...diagnosis,
@@ -102,7 +102,7 @@ export class ForeignSource implements LogSource {
   }
 
   async readClusterId(): Promise<string | undefined> {
-    return findFact((await this.#scanLastSegment())?.facts ?? [], 'cluster');
+    return (await this.#scanLastSegment())?.metadata.cluster;
   }
 
   /** Scans the log until an entry reveals which program wrote it. */
@@ -110,11 +110,11 @@ export class ForeignSource implements LogSource {
     const scan = new ForeignScan(this.#location);
     for (const segment of this.#location.segments) {
       for await (const _ of scan.readSegment(segment)) {
-        const program = findFact(scan.reader.facts, 'program');
+        const program = scan.reader.metadata.program;
         if (program !== undefined) return program;
       }
     }
-    return findFact(scan.reader.facts, 'program');
+    return scan.reader.metadata.program;
   }
 
   /** Scans the last file. Returns its reader, which has the cluster id and commit index, if the format records them. */
@@ -178,8 +178,8 @@ export async function* verifyForeignLog(
     first ??= reportBuilder.first;
     last = reportBuilder.last ?? last;
   }
-  const { facts, committedThrough } = scan.reader;
-  return { ok, facts, committedThrough, first, last };
+  const { metadata, committedThrough } = scan.reader;
+  return { ok, metadata, committedThrough, first, last };
 }
 
 class SegmentReportBuilder {

@@ -28,7 +28,7 @@ import { loadSnapshot } from '../../systems/hashicorp/saved-states.ts';
 import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
 import { findSnapshotProblem, parseSnapshotIndex } from '../../systems/hashicorp/snapshots.ts';
 import { suggestBackupRestore } from '../../systems/hashicorp/startup/advice.ts';
-import { createFact, findFact, type StateFormat } from '../../systems/log-format.ts';
+import type { StateFormat } from '../../systems/log-format.ts';
 import { readBytes } from '../log-file.ts';
 import type { StateFileCheck } from '../log-source.ts';
 import { type OnProgress, readFileSize } from '../progress.ts';
@@ -92,7 +92,7 @@ async function checkOtherBoltFile(path: string, name: string, buckets: readonly 
   }
   const problems = ['it is truncated or its buckets are damaged, so the program that wrote it is unknown'];
   const advice = ['If it is a backup, use another one.'];
-  return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
+  return { report: { file: path, ok: false, metadata: {}, problems }, system: 'bbolt', advice };
 }
 
 /** Whether all pages of all buckets, also of nested ones, can be read. */
@@ -126,10 +126,13 @@ function findSnapshotDirectory(path: string): string | undefined {
 async function checkSnapshotDirectory(directory: string): Promise<StateFileCheck> {
   const problem = await findSnapshotProblem('.', createServerFiles(directory));
   const index = parseSnapshotIndex(basename(resolve(directory)));
-  const facts = index === undefined ? [] : [createFact('index', index)];
   const problems = problem === undefined ? [] : [problem];
   const advice = ['This is one snapshot. To check a server, pass its data directory.'];
-  return { report: { file: directory, ok: problem === undefined, facts, problems }, system: 'hashicorp/raft', advice };
+  return {
+    report: { file: directory, ok: problem === undefined, metadata: { index }, problems },
+    system: 'hashicorp/raft',
+    advice,
+  };
 }
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
@@ -138,9 +141,8 @@ async function checkSnapshotFile(path: string): Promise<StateFileCheck | undefin
   const index = format?.layout?.parseSnapshotIndex(basename(path));
   if (format === undefined || index === undefined) return undefined;
   const ok = format.layout?.isValidSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
-  const facts = [{ name: 'index', value: String(index) }];
   const problems = ok ? [] : [`${format.system} does not accept it, and uses an older one`];
-  return { report: { file: path, ok, facts, problems }, system: format.system, advice: [] };
+  return { report: { file: path, ok, metadata: { index }, problems }, system: format.system, advice: [] };
 }
 
 async function readBucketNames(path: string): Promise<readonly string[]> {
@@ -202,7 +204,7 @@ async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFile
   if (dataEnd !== 0) return undefined;
   const problems = [stats.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(stats.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];
-  return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
+  return { report: { file: path, ok: false, metadata: {}, problems }, system: 'unknown', advice };
 }
 
 function readHeaderOrEmpty(path: string): Promise<Uint8Array> {
@@ -220,7 +222,9 @@ async function checkBackup(
   const decompressionProblem = await decompressIntoChecker(path, checker, (bytes) => onProgress?.(bytes, totalBytes));
   if (!checker.mayBeBackup) return undefined;
   const report = checker.finish(decompressionProblem);
-  const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath, report.facts) : ['Use another backup.'];
+  const advice = report.ok
+    ? suggestBackupRestore(checker.program, quotedPath, report.metadata)
+    : ['Use another backup.'];
   return { report: { file: path, ...report }, system: checker.program ?? 'hashicorp/raft', advice };
 }
 
@@ -228,10 +232,10 @@ async function checkBackup(
 async function readBackupKeys(path: string, needsValue: (key: string) => boolean): Promise<SavedReplay | undefined> {
   const loader = new SnapshotLoader(needsValue);
   const checker = new BackupChecker((bytes) => loader.feed(bytes));
-  const { ok, facts } = checker.finish(await decompressIntoChecker(path, checker, () => {}));
+  const { ok, metadata } = checker.finish(await decompressIntoChecker(path, checker, () => {}));
   const { replay } = loader;
   if (!checker.mayBeBackup || !ok || replay === undefined) return undefined;
-  return { replay, index: BigInt(findFact(facts, 'index') ?? 0), term: BigInt(findFact(facts, 'term') ?? 0) };
+  return { replay, index: metadata.index ?? 0n, term: metadata.term ?? 0n };
 }
 
 /** Returns a description of the damage if decompression fails. Errors: `not-permitted`, `disk-failed`. */

@@ -7,7 +7,7 @@ import type {
   ServerFiles,
   StartupDiagnosis,
 } from '../log-format.ts';
-import { findFact, findUnusedName } from '../log-format.ts';
+import { findUnusedName } from '../log-format.ts';
 import {
   type AdviceContext,
   chainCommands,
@@ -158,9 +158,9 @@ function describeStartup(
   };
 }
 
-function listWarnings({ database }: MemberFiles, { facts }: CheckedLog): readonly string[] {
+function listWarnings({ database }: MemberFiles, { metadata }: CheckedLog): readonly string[] {
   if (database === undefined) return [MISSING_DATABASE_WARNING];
-  const isListed = database.members.some(({ id }) => id === findFact(facts, 'member'));
+  const isListed = database.members.some(({ id }) => id === metadata.member);
   return isListed || database.members.length === 0 ? [] : [UNLISTED_MEMBER_WARNING];
 }
 
@@ -309,7 +309,7 @@ function suggestFreeingSpace({
   installation,
   dataDirectory,
 }: AdviceContext): readonly string[] {
-  const revision = findFact(database?.facts ?? [], 'revision') ?? '1';
+  const revision = String(database?.metadata.revision ?? 1);
   // Prefer this member, because the others may be lost.
   const targets = self?.clientUrls?.length ? [self, ...members] : members;
   const { backup, compact, defrag, disarm } = suggestCompaction(targets, revision, formatTlsFlags(installation));

@@ -1,4 +1,4 @@
-import { type CheckedLog, findFact } from '../log-format.ts';
+import type { CheckedLog } from '../log-format.ts';
 import type { MemberFiles, StartFromSnapshot } from './member-files.ts';
 
 /** The reason why an etcd member would not start, would lose data, or would start despite damage. */
@@ -110,7 +110,7 @@ function findLostEnd({ database, wal }: MemberFiles, lastIndex: number): Startup
   return { text: 'Do not start etcd: its log has lost its term, its vote and its commit index.' };
 }
 
-function findAlarm({ database, alarms }: MemberFiles, { facts }: CheckedLog): StartupFailure | undefined {
+function findAlarm({ database, alarms }: MemberFiles, { metadata }: CheckedLog): StartupFailure | undefined {
   if (database?.ok === false || alarms.length === 0) return undefined;
   const corruptIds = alarms.filter(({ isCorrupt }) => isCorrupt).map(({ memberId }) => memberId);
   if (corruptIds.length === 0)
@@ -119,7 +119,7 @@ function findAlarm({ database, alarms }: MemberFiles, { facts }: CheckedLog): St
       remedy: 'free space',
       isIntact: true,
     };
-  const isCulprit = corruptIds.includes(findFact(facts, 'member') ?? '');
+  const isCulprit = corruptIds.includes(metadata.member ?? '');
   const culprit = isCulprit ? 'this member' : `member ${corruptIds.join(', ')}`;
   // The only member has no other to get better data from.
   const isIntact = !isCulprit || database?.members.length === 1;

@@ -6,8 +6,8 @@ import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
-import { createFact } from '../log-format.ts';
+import type { LogMetadata } from '../../model/metadata.ts';
+import type { ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
 import { formatEtcdId } from './describe-entry.ts';
 import { decodeWalEntry } from './entry.ts';
 import { findNextRecord, getBufferedRecord, isTornRecord, readWalRecord, type WalRecord } from './find-record.ts';
@@ -63,19 +63,15 @@ export class WalReader implements ForeignReader {
     return this.#hardState.commit;
   }
 
-  get facts(): readonly ForeignFact[] {
+  get metadata(): LogMetadata {
     const { term, vote, commit } = this.#hardState;
-    return [
-      ...(this.#member === undefined
-        ? []
-        : [
-            createFact('member', formatEtcdId(this.#member.id)),
-            createFact('cluster', formatEtcdId(this.#member.cluster)),
-          ]),
-      createFact('term', term),
-      ...(vote === 0n ? [] : [createFact('votedFor', formatEtcdId(vote))]),
-      createFact('committedThrough', commit),
-    ];
+    return {
+      member: this.#member && formatEtcdId(this.#member.id),
+      cluster: this.#member && formatEtcdId(this.#member.cluster),
+      term,
+      votedFor: vote === 0n ? undefined : formatEtcdId(vote),
+      committedThrough: commit,
+    };
   }
 
   *read(file: ForeignFile): ReadSteps<void> {

@@ -1,9 +1,9 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { TarReader } from '../../../logfmt/containers/tar.ts';
 import { createSha256 } from '../../../logfmt/sha256.ts';
-import type { ForeignFact, StateReport } from '../log-format.ts';
-import { createFact } from '../log-format.ts';
-import { type Program, quote } from './command-summary.ts';
+import type { Program, StateMetadata } from '../../model/metadata.ts';
+import type { StateReport } from '../log-format.ts';
+import { quote } from './command-summary.ts';
 
 /** The files in a backup: the two files of a snapshot, and their checksums. */
 const META_FILE = 'meta.json';
@@ -84,14 +84,9 @@ export class BackupChecker {
   finish(readFailure: string | undefined): StateReport {
     const { program } = this;
     const problems = readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
-    const redactedFacts = this.#isRedacted && program === 'Nomad' ? [createFact('redacted', 'yes')] : [];
     return {
       ok: problems.length === 0,
-      facts: [
-        ...(program === undefined ? [] : [{ name: 'program', value: program }]),
-        ...this.#listMetadataFacts(),
-        ...redactedFacts,
-      ],
+      metadata: { program, ...this.#parseMeta(), redacted: this.#isRedacted && program === 'Nomad' },
       problems,
     };
   }
@@ -121,13 +116,13 @@ export class BackupChecker {
       : ['it has more trailing zeros than a restore accepts. Unpack it, and pack it again with tar -b1'];
   }
 
-  #listMetadataFacts(): readonly ForeignFact[] {
+  #parseMeta(): StateMetadata {
     try {
       const meta = JSON.parse(tryDecodeUtf8(this.#getFilePrefix(META_FILE)) ?? '');
-      return [createFact('index', meta.Index), createFact('term', meta.Term), createFact('stateBytes', meta.Size)];
+      return { index: BigInt(meta.Index), term: BigInt(meta.Term), stateBytes: Number(meta.Size) };
     } catch {
       // The file is damaged, which the checksums already report.
-      return [];
+      return {};
     }
   }
 

@@ -11,9 +11,10 @@ import {
 import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
+import type { LogMetadata } from '../../model/metadata.ts';
+import type { ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
 import { EntryDecoder } from './entry-decoder.ts';
-import { decodeGoTimeMs, decodeMsgpackTimeMs, type HashicorpEntry, listStableStoreFacts } from './raft-log.ts';
+import { decodeGoTimeMs, decodeMsgpackTimeMs, decodeStableStore, type HashicorpEntry } from './raft-log.ts';
 
 /** How many times in a row reading may restart without progress because the file changed. */
 const REREADS_MAX = 200;
@@ -61,12 +62,13 @@ export class BoltReader implements ForeignReader {
     this.#visitor = visitor;
   }
 
-  get facts(): readonly ForeignFact[] {
-    const facts = [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE)];
-    if (this.#isFreeListDamaged) facts.push({ name: 'freeList', value: 'damaged' });
-    if (this.#lastUndecodableIndex !== undefined && !this.#hasUnlocatedDamage)
-      facts.push({ name: 'lastDamagedEntry', value: String(this.#lastUndecodableIndex) });
-    return facts;
+  get metadata(): LogMetadata {
+    return {
+      ...this.#decoder.metadata,
+      ...decodeStableStore(this.#stableStoreValues, decodeUint64BE),
+      freeList: this.#isFreeListDamaged ? 'damaged' : undefined,
+      lastDamagedEntry: this.#hasUnlocatedDamage ? undefined : this.#lastUndecodableIndex,
+    };
   }
 
   *read({ fileBytes }: ForeignFile): ReadSteps<void> {

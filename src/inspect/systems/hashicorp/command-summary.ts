@@ -4,6 +4,7 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
+import type { Program } from '../../model/metadata.ts';
 import type { ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 import { decodeGoTimeMs } from './raft-log.ts';
 
@@ -11,9 +12,6 @@ export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'ch
   /** The program that wrote the command; undefined if its encoding does not identify one. */
   readonly program?: Program;
 }
-
-/** The programs built on hashicorp/raft whose commands can be decoded. */
-export type Program = 'Consul' | 'Nomad' | 'Vault';
 
 /** Summarizes a message by the keys that it changes or, if it changes none, by all of its fields. */
 export function summarizeMessage(

@@ -3,6 +3,7 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
+import type { Peer } from '../../model/metadata.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
 import { type CommandSummary, formatByteCount, formatMsgpackValue, formatTextOrSize } from './command-summary.ts';
 import { summarizeConsulCommand } from './consul/describe-command.ts';
@@ -40,14 +41,12 @@ export function summarizeCommand(data: Uint8Array): CommandSummary {
   );
 }
 
-export interface ConfiguredServer {
-  readonly id: string;
-  readonly address: string;
+interface ConfiguredServer extends Peer {
   readonly role: string;
 }
 
 /** Decodes the servers in a configuration entry. Returns undefined if the entry has an older format. */
-export function decodeConfiguredServers(data: Uint8Array): readonly ConfiguredServer[] | undefined {
+function decodeConfiguredServers(data: Uint8Array): readonly ConfiguredServer[] | undefined {
   const configuration = decodeMsgpack(data);
   const servers = isMsgpackMap(configuration) ? configuration.get('Servers') : undefined;
   if (!Array.isArray(servers)) return undefined;
@@ -56,6 +55,11 @@ export function decodeConfiguredServers(data: Uint8Array): readonly ConfiguredSe
     address: formatMsgpackValue(server.get('Address')),
     role: ['voter', 'learner', 'staging'][Number(server.get('Suffrage') ?? 0)] ?? 'server',
   }));
+}
+
+/** Decodes the servers in a configuration entry without their roles, as `peers.json` lists them. */
+export function decodePeers(data: Uint8Array): readonly Peer[] | undefined {
+  return decodeConfiguredServers(data)?.map(({ id, address }) => ({ id, address }));
 }
 
 /** Summarizes a JSON command with `op`, `key` and `value`, the form that many small key-value stores write. */

@@ -2,7 +2,7 @@
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { Position } from '../../../logfmt/frame.ts';
-import type { ForeignFact } from '../log-format.ts';
+import type { LogMetadata } from '../../model/metadata.ts';
 
 /** An entry as hashicorp/raft stores it (`raft.Log`). */
 export interface HashicorpEntry extends Position {
@@ -49,17 +49,13 @@ function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
 }
 
 /** Returns the term, the vote in that term, and the mark that Vault sets when it is removed from its cluster. */
-export function listStableStoreFacts(
+export function decodeStableStore(
   values: StableStoreValues,
   decodeNumber: (bytes: Uint8Array) => bigint | undefined,
-): readonly ForeignFact[] {
+): LogMetadata {
   const getNumber = (name: string) => decodeNumber(values.get(name) ?? new Uint8Array()) ?? 0n;
   const term = getNumber('CurrentTerm');
   const vote = values.get('LastVoteCand');
   const hasVoted = vote !== undefined && getNumber('LastVoteTerm') === term;
-  return [
-    { name: 'term', value: String(term) },
-    ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : []),
-    ...(getNumber('removed') === 1n ? [{ name: 'removed', value: 'yes' }] : []),
-  ];
+  return { term, votedFor: hasVoted ? decodeUtf8(vote) : undefined, removed: getNumber('removed') === 1n };
 }

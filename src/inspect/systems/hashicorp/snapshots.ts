@@ -7,8 +7,8 @@ import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
+import type { Peer } from '../../model/metadata.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
-import { formatServerList } from './entry-decoder.ts';
 
 /** Matches `TERM-INDEX-MILLISECONDS`. A directory with another name is an unfinished snapshot. */
 const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-(\d+)$/;
@@ -26,8 +26,8 @@ export interface StartupState {
   readonly timeMs?: number;
   /** Whether the server would exit at startup, because it finds a snapshot or database, but no intact one. */
   readonly preventsStart: boolean;
-  /** The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown. */
-  readonly servers?: string | undefined;
+  /** The cluster's servers according to the state; undefined if unknown. */
+  readonly servers?: readonly Peer[] | undefined;
 }
 
 export function parseSnapshotIndex(name: string): bigint | undefined {
@@ -40,7 +40,7 @@ interface SnapshotMeta extends Position {
   readonly stateBytes: number;
   /** CRC-64, in base64. */
   readonly crc: string;
-  readonly servers: string;
+  readonly servers: readonly Peer[];
 }
 
 interface Snapshot extends Position {
@@ -72,8 +72,11 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
     const problem = await findSnapshotProblem(path, files, meta);
     // A running server may just have deleted this old snapshot.
     if (problem !== undefined && !(await files.list(directory)).includes(name)) continue;
-    const facts = [{ name: 'index', value: String(index) }];
-    reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
+    reports.set(path, {
+      ok: problem === undefined,
+      metadata: { index },
+      problems: problem === undefined ? [] : [problem],
+    });
     if (problem === undefined)
       return {
         reports,
@@ -110,8 +113,10 @@ export function readSnapshotMeta(path: string, files: ServerFiles): Promise<Snap
     const { Index: index = 0, Term: term = 0, Size: stateBytes, CRC: crc } = meta;
     if (![index, term, stateBytes].every(Number.isInteger) || typeof crc !== 'string') return undefined;
     const servers: unknown = meta.Configuration?.Servers;
-    const peers = Array.isArray(servers) ? servers.map((each) => ({ id: each?.ID, address: each?.Address })) : [];
-    return { index: BigInt(index), term: BigInt(term), stateBytes, crc, servers: formatServerList(peers) };
+    const peers = Array.isArray(servers)
+      ? servers.map((each) => ({ id: String(each?.ID), address: String(each?.Address) }))
+      : [];
+    return { index: BigInt(index), term: BigInt(term), stateBytes, crc, servers: peers };
   });
 }
 

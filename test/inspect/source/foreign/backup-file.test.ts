@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { toStateFileJson } from '../../../../src/cli/log/log-lines.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { TarReader } from '../../../../src/logfmt/containers/tar.ts';
@@ -23,8 +24,7 @@ describe('a backup of', () => {
     ['vault', 'Vault', '40', '3', '12622', 'vault operator raft snapshot restore FILE'],
   ])('%s is known, and how it is used', async (name, program, index, term, stateBytes, command) => {
     const state = await checkStateFile(join(BACKUPS, `${name}.snap`), 'FILE');
-    const facts = Object.fromEntries(state?.report.facts.map((fact) => [fact.name, fact.value]) ?? []);
-    expect(facts).toEqual({ program, index, term, stateBytes });
+    expect(state && toStateFileJson(state.report)).toMatchObject({ program, index, term, stateBytes });
     expect(state).toMatchObject({ report: { ok: true, problems: [] }, system: program });
     expect(state?.advice.at(-1)).toContain(` save before-restore-$(date +%s).snap && ${command}`);
   });

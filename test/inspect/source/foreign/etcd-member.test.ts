@@ -287,12 +287,11 @@ describe('a backup of etcd', () => {
     for (const text of problems) expect(state?.report.problems.join()).toContain(text);
     if (problems.length > 0) return;
     expect(state?.advice.join()).toContain(`restore ${path} --bump-revision 1000000000 --mark-compacted`);
-    const facts = Object.fromEntries(state?.report.facts.map(({ name, value }) => [name, value]) ?? []);
-    expect(facts).toEqual({
-      revision: '36',
-      keys: '16',
-      consistentIndex: '61',
-      bytes: '36896',
+    expect(state?.report.metadata).toEqual({
+      revision: 36,
+      keys: 16,
+      consistentIndex: 61,
+      bytes: 36896,
       hash: 'right',
     });
   });

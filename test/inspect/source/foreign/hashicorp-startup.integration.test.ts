@@ -214,7 +214,7 @@ describe('raft.db', () => {
 describe('Consul', () => {
   it('has the servers of its snapshot if its log has no configuration', async () => {
     const { summary, verdict } = await verifyChanged('consul');
-    expect(summary?.facts.find(({ name }) => name === 'servers')?.value).toContain('at 127.0.0.1:26531');
+    expect(summary?.metadata.servers?.map(({ address }) => address)).toContain('127.0.0.1:26531');
     expect(verdict).toBe('Consul would start and serve once a majority of its cluster is running.');
   });
 

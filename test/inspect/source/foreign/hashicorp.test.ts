@@ -265,14 +265,11 @@ describe('whether a server would start', () => {
 
     it('does not take it for the only server because the log ends before others joined', async () => {
       const position = { index: 1n, term: 1n };
-      const facts = [
-        { name: 'program', value: 'Vault' },
-        { name: 'servers', value: 'v1 at 10.0.0.1:8201' },
-      ];
+      const metadata = { program: 'Vault', servers: [{ id: 'v1', address: '10.0.0.1:8201' }] } as const;
       const log = {
         ok: true,
         hasAllFiles: true,
-        facts,
+        metadata,
         committedThrough: 0n,
         first: position,
         last: position,

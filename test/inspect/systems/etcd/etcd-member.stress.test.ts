@@ -11,7 +11,7 @@ const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/memb
 const LOG: CheckedLog = {
   ok: true,
   hasAllFiles: true,
-  facts: [],
+  metadata: {},
   committedThrough: 61n,
   first: { index: 1n, term: 1n },
   last: { index: 61n, term: 3n },

@@ -37,13 +37,12 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
     }));
     expect(found).toEqual(expected.map(({ index, term, data }: ExpectedEntry) => ({ index, term, data })));
     expect(problems.map(({ kind }) => kind)).toEqual(['zero-tail']);
-    const facts = Object.fromEntries(reader.facts.map(({ name, value }) => [name, value]));
-    expect(facts).toEqual({
+    expect(reader.metadata).toEqual({
       member: summary.nodeId,
       cluster: summary.clusterId,
-      term: String(summary.term),
+      term: BigInt(summary.term),
       ...(summary.vote === '0' ? {} : { votedFor: summary.vote }),
-      committedThrough: String(summary.commit),
+      committedThrough: BigInt(summary.commit),
     });
   });
 

@@ -23,10 +23,12 @@ describe.each(['server-1', 'server-4'])('the log of hashicorp/raft on %s', (serv
     ]);
     expect(found).toEqual(expected.map(({ index, term, data }) => [index, term, data]));
     expect(problems).toEqual([]);
-    expect(reader.facts.filter(({ name }) => name !== 'servers')).toEqual([
-      { name: 'term', value: String(summary.currentTerm) },
-      ...(summary.lastVoteTerm === summary.currentTerm ? [{ name: 'votedFor', value: summary.lastVoteCandidate }] : []),
-    ]);
+    expect(reader.metadata).toEqual({
+      servers: reader.metadata.servers,
+      term: BigInt(summary.currentTerm),
+      votedFor: summary.lastVoteTerm === summary.currentTerm ? summary.lastVoteCandidate : undefined,
+      removed: false,
+    });
   });
 
   it('describes its configurations', () => {

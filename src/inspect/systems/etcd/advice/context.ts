@@ -2,7 +2,7 @@
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
-import { type CheckedLog, findFact, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../log-format.ts';
+import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../log-format.ts';
 import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
 
@@ -45,7 +45,7 @@ export async function collectAdviceContext(
   database: EtcdDatabaseReport | undefined,
   loggedVersion = '',
 ): Promise<AdviceContext> {
-  const id = log && findFact(log.facts, 'member');
+  const id = log?.metadata.member;
   const isSelf = (member: ForeignMember) => member.id === id;
   const databaseMembers = await addMissingNames(database?.members ?? [], log);
   const knownMembers =
@@ -67,7 +67,7 @@ export async function collectAdviceContext(
     installation: await findInstallationOfFiles(files),
     database,
     clusterVersion: database?.clusterVersion || loggedVersion,
-    clusterId: log && findFact(log.facts, 'cluster'),
+    clusterId: log?.metadata.cluster,
     commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
     members,

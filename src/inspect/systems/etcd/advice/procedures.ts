@@ -3,7 +3,6 @@
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
-import { findFact } from '../../log-format.ts';
 import { formatTlsFlags, getParkedPath } from '../installation.ts';
 import type { EtcdDatabaseReport } from '../replay/database.ts';
 import { type AdviceContext, chainAfterChecks, discardIfStale, formatAwaitExit, formatEtcdctl } from './context.ts';
@@ -184,7 +183,7 @@ function formatMemberFlags(
 
 /** Returns the steps that restore an intact backup or database file, if it needs flags that are easy to miss. */
 export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
-  const hasHash = findFact(report.facts, 'hash') !== undefined;
+  const hasHash = report.metadata.hash !== undefined;
   if (hasHash && !report.isKubernetes) return [];
   const program = (['k3s', 'rke2'] as const).find((kind) => quotedPath.includes(`/var/lib/rancher/${kind}/`));
   if (hasHash && program !== undefined)
@@ -205,7 +204,7 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
 export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
   // The data directory also has the log.
   const source = quotedPath.replace(/\/member\/snap\/db(?='?$)/, '');
-  const caveat = findFact(report.facts, 'hash') === 'wrong' ? ' A changed byte inside a value can go unnoticed.' : '';
+  const caveat = report.metadata.hash === 'wrong' ? ' A changed byte inside a value can go unnoticed.' : '';
   return [
     'If the cluster is running, save a new backup with `etcdctl snapshot save`.',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',

@@ -31,7 +31,7 @@ export const ETCD_REVISIONS_FORMAT: ForeignFormat = {
 
 class RevisionReader implements ForeignReader {
   committedThrough = 0n;
-  readonly facts = [];
+  readonly metadata = {};
   readonly #visitor: ForeignLogVisitor;
 
   constructor(visitor: ForeignLogVisitor) {

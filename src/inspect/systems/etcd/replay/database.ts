@@ -11,7 +11,6 @@ import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
-import { createFact } from '../../log-format.ts';
 import { formatEtcdId, parseMemberAttributes } from '../describe-entry.ts';
 import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
@@ -99,20 +98,18 @@ export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadS
     problems.push(
       'its SHA-256 is wrong, so bytes have changed since it was saved. etcdutl fails with "expected sha256"',
     );
-  const checkedAspects = isBeingWritten ? 'only partly, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
-    facts: [
+    metadata: {
       // Omit these numbers for a damaged or changing file, because they would be wrong.
-      ...(problemsInPages.length === 0 && !isBeingWritten
-        ? [createFact('revision', revisions.lastRevision), createFact('keys', revisions.liveKeyCount)]
-        : []),
-      ...(consistentIndex === 0 ? [] : [createFact('consistentIndex', consistentIndex)]),
-      createFact('bytes', fileBytes),
-      hashMatches === undefined
-        ? createFact('checked', checkedAspects)
-        : createFact('hash', hashMatches ? 'right' : 'wrong'),
-    ],
+      ...(problemsInPages.length === 0 &&
+        !isBeingWritten && { revision: revisions.lastRevision, keys: revisions.liveKeyCount }),
+      consistentIndex: consistentIndex || undefined,
+      bytes: fileBytes,
+      ...(hashMatches === undefined
+        ? { checked: isBeingWritten ? 'partly' : 'structure' }
+        : { hash: hashMatches ? 'right' : 'wrong' }),
+    },
     problems,
     isReadable: problemsInPages.length === 0,
     isKubernetes: revisions.hasKubernetesKeys,

@@ -1,9 +1,8 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
-import { type ForeignFact, findFact, findUnusedName, formatRefuseRepeat } from '../../log-format.ts';
-import type { Program } from '../command-summary.ts';
-import type { Peer } from '../entry-decoder.ts';
+import type { Peer, Program, StateMetadata } from '../../../model/metadata.ts';
+import { findUnusedName, formatRefuseRepeat } from '../../log-format.ts';
 import type { StartupState } from '../snapshots.ts';
 import { COMMANDS_BY_PROGRAM, suggestRestore } from './operator-commands.ts';
 
@@ -211,9 +210,9 @@ export function findQuotedDataDirectory(logDirectory: string): string | undefine
 export function suggestBackupRestore(
   program: Program | undefined,
   quotedPath: string,
-  facts: readonly ForeignFact[] = [],
+  { redacted }: StateMetadata = {},
 ): readonly string[] {
-  if (findFact(facts, 'redacted') !== undefined)
+  if (redacted)
     return ['Do not restore it. It was saved with -redact and lacks the root keys, so no variable could be read.'];
   const programs = program === undefined ? (['Consul', 'Nomad', 'Vault'] as const) : [program];
   const forceHint = (each: Program) => (each === 'Vault' ? '   # with -force if the unseal keys differ' : '');

@@ -1,9 +1,8 @@
 // Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
 // replays the log: the newest snapshot, or `vault.db`.
 
-import { type CheckedLog, createFact, findFact, type ServerFiles, type StartupDiagnosis } from '../../log-format.ts';
-import type { Program } from '../command-summary.ts';
-import { type Peer, parseServerList } from '../entry-decoder.ts';
+import type { LogMetadata, Peer, Program } from '../../../model/metadata.ts';
+import type { CheckedLog, ServerFiles, StartupDiagnosis } from '../../log-format.ts';
 import { checkSnapshots, type StartupState } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
 import { findQuotedDataDirectory, type ServerDetails, suggestServerReplacement } from './advice.ts';
@@ -35,17 +34,17 @@ export async function diagnoseHashicorpStartup(
   if (!log.hasAllFiles && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
-  const program = findProgramInLog(log) ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
+  const program = log.metadata.program ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
   const pending = await checkPendingEntries(log, program, state.index);
-  const serverList = pending.servers ?? state.servers ?? findFact(log.facts, 'servers');
+  const servers = pending.servers ?? state.servers ?? log.metadata.servers ?? [];
   const isLogUsable = log.ok || (program !== undefined && isDamageCovered(log, state));
   const isListReliable = isLogUsable || (program === 'Vault' && state.path !== undefined);
   const server: ServerDetails = {
-    ...identifyServer(await readNodeId(raftDirectory, files), serverList, program, isListReliable),
+    ...identifyServer(await readNodeId(raftDirectory, files), servers, program, isListReliable),
     dataDirectory: findQuotedDataDirectory(files.directory),
     existingFileNames,
     isWal: store.isWal === true,
@@ -54,10 +53,10 @@ export async function diagnoseHashicorpStartup(
     lastIndex: log.last?.index,
   };
   const name = pending.isOpenBao ? 'OpenBao' : (program ?? 'The server');
-  const facts = [
-    ...(serverList && !findFact(log.facts, 'servers') ? [createFact('servers', serverList)] : []),
-    ...(pending.isOpenBao ? [createFact('fork', name)] : []),
-  ];
+  const metadata: LogMetadata = {
+    ...(servers.length > 0 && log.metadata.servers === undefined && { servers }),
+    ...(pending.isOpenBao && { fork: 'OpenBao' }),
+  };
   const addNote = (advice: readonly string[]) =>
     pending.isOpenBao && advice.length > 0 ? [OPENBAO_NOTE, ...advice] : advice;
   const failureBesidesDamage = log.hasAllFiles
@@ -72,7 +71,7 @@ export async function diagnoseHashicorpStartup(
       program === undefined
         ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
         : [...suggestBackupBeforeStop(program, log, state), ...suggestServerReplacement(program, server)];
-    return { stateReports: state.reports, facts, failure: `${name} ${failure}.`, advice: addNote(advice) };
+    return { stateReports: state.reports, metadata, failure: `${name} ${failure}.`, advice: addNote(advice) };
   }
   const stateReports = new Map([...state.reports].filter(([, { ok }]) => ok));
   const missingFiles = describeMissingFiles(log, state, program);
@@ -81,11 +80,11 @@ export async function diagnoseHashicorpStartup(
     ...describeShortLog(log, state, program),
     ...missingFiles,
   ];
-  if (program === undefined || missingFiles.length > 0) return { stateReports, facts, advice: addNote(warnings) };
+  if (program === undefined || missingFiles.length > 0) return { stateReports, metadata, advice: addNote(warnings) };
   const member = await checkMemberFiles({ program, server, log, files, raftDirectory });
   const backupAdvice = log.ok ? [] : suggestBackupAfterStart(program);
-  const diagnosis = { stateReports, facts, advice: addNote([...warnings, ...member.advice, ...backupAdvice]) };
-  const isDataUsable = findFact(log.facts, 'removed') === undefined;
+  const diagnosis = { stateReports, metadata, advice: addNote([...warnings, ...member.advice, ...backupAdvice]) };
+  const isDataUsable = !log.metadata.removed;
   if (member.failure !== undefined) return { ...diagnosis, failure: `${name} ${member.failure}.`, isDataUsable };
   if (!log.ok) return { ...diagnosis, failure: `${name} ${describeCoveredDamage(state)}.` };
   const notChecked = [
@@ -127,9 +126,9 @@ function describeShortLog({ last }: CheckedLog, { index = 0n }: StartupState, pr
 }
 
 /** Whether a starting server reads no damaged entry. It reads those after its state, and always the last one. */
-function isDamageCovered({ facts, last }: CheckedLog, { index: stateIndex = 0n }: StartupState): boolean {
-  const index = findFact(facts, 'lastDamagedEntry');
-  return index !== undefined && BigInt(index) <= stateIndex && BigInt(index) < (last?.index ?? 0n);
+function isDamageCovered({ metadata, last }: CheckedLog, { index: stateIndex = 0n }: StartupState): boolean {
+  const index = metadata.lastDamagedEntry;
+  return index !== undefined && index <= stateIndex && index < (last?.index ?? 0n);
 }
 
 function describeCoveredDamage({ index }: StartupState): string {
@@ -143,9 +142,9 @@ function suggestBackupAfterStart(program: Program): readonly string[] {
   ];
 }
 
-function describeDamage({ first, facts }: CheckedLog, store: LogStoreDetails): string {
+function describeDamage({ first, metadata }: CheckedLog, store: LogStoreDetails): string {
   if (first === undefined) return 'would not start, because its log is damaged';
-  if (findFact(facts, 'freeList') === undefined) return store.damageConsequence;
+  if (metadata.freeList === undefined) return store.damageConsequence;
   return 'would panic when it opens or writes raft.db, because the list of free pages is damaged';
 }
 
@@ -170,7 +169,7 @@ function describeSkippedSnapshots({ reports, index }: StartupState, raftDirector
 
 /** Returns why a server with an intact log would not start: its state is damaged, or ends before the log starts. */
 function findStateFailure(
-  { first, facts }: CheckedLog,
+  { first, metadata }: CheckedLog,
   { reports, index: stateIndex, preventsStart }: StartupState,
   existingFileNames: readonly string[],
 ): string | undefined {
@@ -178,7 +177,7 @@ function findStateFailure(
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   // raft-wal keeps deleted entries in its first file.
-  const firstIndex = BigInt(findFact(facts, 'deletedBefore') ?? first?.index ?? 0n);
+  const firstIndex = metadata.deletedBefore ?? first?.index ?? 0n;
   if (firstIndex <= (stateIndex ?? 0n) + 1n || (reports.size === 0 && isOutsideDataDirectory)) return undefined;
   const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state is at entry ${stateIndex}`;
   return `would not start: ${stateText}, but its log starts at entry ${firstIndex}`;
@@ -210,7 +209,7 @@ function findMissingVaultState(
 ): string | undefined {
   if (last === undefined || findQuotedDataDirectory(directory) === undefined) return undefined;
   // A `vault.db` counts as present if it is damaged or has keys.
-  const hasState = [...reports.values()].some(({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0');
+  const hasState = [...reports.values()].some(({ ok, metadata }) => !ok || metadata.keys !== 0);
   if (hasState) return undefined;
   return `also needs ${VAULT_DATABASE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
 }
@@ -231,11 +230,6 @@ function describeMissingFiles(
   return [`The log starts at entry ${first.index}. To start, ${name} also needs raft/snapshots, which is not here.`];
 }
 
-function findProgramInLog({ facts }: CheckedLog): Program | undefined {
-  const program = findFact(facts, 'program');
-  return program === 'Consul' || program === 'Nomad' || program === 'Vault' ? program : undefined;
-}
-
 /** Infers the program from the names in the data directory and in `raft`, for a log whose entries do not show it. */
 function inferProgramFromFiles(
   dataFileNames: readonly string[],
@@ -249,11 +243,10 @@ function inferProgramFromFiles(
 /** `isListReliable` is false if servers may have joined in entries that are damaged. */
 function identifyServer(
   nodeId: string | undefined,
-  serverList: string | undefined,
+  servers: readonly Peer[],
   program: Program | undefined,
   isListReliable: boolean,
 ): Pick<ServerDetails, 'id' | 'servers' | 'isOnlyServer' | 'listsOnlyItself'> {
-  const servers = parseServerList(serverList);
   const isListed = servers.some(({ id }) => id === nodeId);
   // Vault ignores the file `node-id` if its configuration has an ID.
   const id = program === 'Vault' && !isListed ? undefined : nodeId;

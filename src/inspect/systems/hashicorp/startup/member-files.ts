@@ -3,9 +3,8 @@
 import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { tryParseJson } from '../../../../lib/json.ts';
 import { quoteShellArg } from '../../../../lib/text/quote.ts';
-import { type CheckedLog, findFact, type ServerFiles } from '../../log-format.ts';
-import type { Program } from '../command-summary.ts';
-import { formatServerList, type Peer } from '../entry-decoder.ts';
+import { formatServerList, type Peer, type Program } from '../../../model/metadata.ts';
+import type { CheckedLog, ServerFiles } from '../../log-format.ts';
 import { type ServerDetails, suggestMoveAside, suggestPeersFile, suggestServerReplacement } from './advice.ts';
 import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 
@@ -37,7 +36,7 @@ export async function readNodeId(raftDirectory: string, files: ServerFiles): Pro
 }
 
 export async function checkMemberFiles(member: Member): Promise<Finding> {
-  if (member.program === 'Vault' && findFact(member.log.facts, 'removed') !== undefined) {
+  if (member.program === 'Vault' && member.log.metadata.removed) {
     const advice = suggestServerReplacement('Vault', { ...member.server, isOnlyServer: false, listsOnlyItself: false });
     return { failure: 'would refuse to unseal: this server was removed from its cluster', advice };
   }

@@ -1,5 +1,4 @@
 import type { MissingLogCase, ServerFiles } from '../../log-format.ts';
-import { parseServerList } from '../entry-decoder.ts';
 import { checkSnapshots } from '../snapshots.ts';
 import { findQuotedDataDirectory, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 
@@ -19,7 +18,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
   // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
   const dataDirectory = findQuotedDataDirectory(files.directory);
-  const listsOnlyItself = parseServerList(state.servers).length === 1;
+  const listsOnlyItself = state.servers?.length === 1;
   const existingFileNames = await files.list('..');
   const server = { dataDirectory, existingFileNames, state, listsOnlyItself, lacksLockFile: true };
   if (state.preventsStart)

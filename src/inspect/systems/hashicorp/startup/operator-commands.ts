@@ -1,5 +1,5 @@
 import { requireVariable } from '../../../../lib/text/quote.ts';
-import type { Program } from '../command-summary.ts';
+import type { Program } from '../../../model/metadata.ts';
 
 /** The shell commands and paths that the operators of Consul, Nomad or Vault use for recovery. */
 interface OperatorCommands {

@@ -1,8 +1,8 @@
 // Recovers a cluster of Consul, Nomad or Vault from the one server that `raft log diff` has chosen.
 
 import type { Position } from '../../../../logfmt/frame.ts';
-import { type ForeignFact, findFact, type ServerFiles } from '../../log-format.ts';
-import { type Peer, parseServerList } from '../entry-decoder.ts';
+import type { LogMetadata, Peer } from '../../../model/metadata.ts';
+import type { ServerFiles } from '../../log-format.ts';
 import { checkSnapshots } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
 import { findQuotedDataDirectory, type ServerDetails, suggestPeersFile } from './advice.ts';
@@ -17,7 +17,7 @@ export interface Survivor extends Pick<ServerDetails, 'id' | 'dataDirectory' | '
 }
 
 /** Paths in `files` are relative to the `raft` directory. */
-export async function readSurvivor(files: ServerFiles, logFacts: readonly ForeignFact[] = []): Promise<Survivor> {
+export async function readSurvivor(files: ServerFiles, log: LogMetadata = {}): Promise<Survivor> {
   const existingFileNames = await files.list('..');
   const isVault = existingFileNames.includes(VAULT_DATABASE_FILE);
   const { index, term = 0n, servers } = isVault ? await readVaultState('..', files) : await checkSnapshots('.', files);
@@ -26,7 +26,7 @@ export async function readSurvivor(files: ServerFiles, logFacts: readonly Foreig
     dataDirectory: findQuotedDataDirectory(files.directory),
     existingFileNames,
     state: index ? { index, term } : undefined,
-    peers: parseServerList(findFact(logFacts, 'servers') ?? servers),
+    peers: log.servers ?? servers ?? [],
   };
 }
 

@@ -3,10 +3,9 @@
 
 import { decodeMsgpack } from '../../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import type { Peer, Program } from '../../../model/metadata.ts';
 import type { CheckedLog } from '../../log-format.ts';
-import type { Program } from '../command-summary.ts';
-import { decodeConfiguredServers } from '../describe-entry.ts';
-import { formatServerList } from '../entry-decoder.ts';
+import { decodePeers } from '../describe-entry.ts';
 import { findTransactionStart } from '../vault/describe-command.ts';
 
 /** The highest message types of Consul 2.1 and Nomad 2.0. Newer versions and Enterprise editions have higher ones. */
@@ -25,7 +24,7 @@ interface PendingEntries {
   /** What the first bad entry does to the server, as the text after the program's name. */
   failure?: string | undefined;
   /** The servers of the last configuration among the entries. */
-  servers?: string;
+  servers?: readonly Peer[];
   notChecked: readonly string[];
   /** Whether any entry, pending or not, is a transaction of OpenBao. Its files are otherwise like Vault's. */
   isOpenBao?: boolean;
@@ -45,8 +44,8 @@ export async function checkPendingEntries(
       result.failure ??= `would not start: entry ${previousIndex + 1n} is in neither its log nor its state`;
     previousIndex = index;
     const { shownKind, completeCommand = command } = foreign?.payload ?? {};
-    const servers = shownKind === 'configuration' ? decodeConfiguredServers(command) : undefined;
-    if (servers !== undefined) result.servers = formatServerList(servers);
+    const servers = shownKind === 'configuration' ? decodePeers(command) : undefined;
+    if (servers !== undefined) result.servers = servers;
     if (program === undefined) return;
     const verdict = shownKind === 'command' && completeCommand !== null ? judgeCommand(program, completeCommand) : 'ok';
     if (shownKind === 'configuration' && decodeMsgpack(command) === undefined)

@@ -8,16 +8,9 @@ import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { formatServerList, type Peer } from '../../../model/metadata.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
-import {
-  createFact,
-  type DatabaseDiskUsage,
-  findFact,
-  type ServerFiles,
-  type StateFormat,
-  type StateReport,
-} from '../../log-format.ts';
-import { formatServerList } from '../entry-decoder.ts';
+import type { DatabaseDiskUsage, ServerFiles, StateFormat, StateReport } from '../../log-format.ts';
 import { HashicorpReplay } from '../program-replay.ts';
 import type { StartupState } from '../snapshots.ts';
 import { suggestLocalStateRecovery, suggestServerReplacement } from '../startup/advice.ts';
@@ -38,8 +31,7 @@ interface VaultDatabaseReport extends StateReport {
   /** The index of the last entry applied to the database. */
   readonly index: bigint;
   readonly term: bigint;
-  /** `ID at ADDRESS` for each server, separated by commas. */
-  readonly servers: string;
+  readonly servers: readonly Peer[];
 }
 
 /** The format of Vault's database. Its values are encrypted, so only its structure can be checked. */
@@ -61,7 +53,7 @@ export const VAULT_STATE: StateFormat = {
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
   const state = await readVaultState('.', files);
   const server = { dataDirectory: quoteShellArg(files.directory), existingFileNames: await files.list('.') };
-  if (state.path !== undefined && state.servers?.split(', ').length === 1) {
+  if (state.path !== undefined && state.servers?.length === 1) {
     if (!(await files.list('raft')).includes('wal'))
       return [
         `It is the only server, so start and unseal it. Vault creates a new log, and serves the data in vault.db, which is at entry ${state.index}.`,
@@ -69,7 +61,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     return suggestServerReplacement('Vault', { ...server, isOnlyServer: true, state });
   }
   const [report] = state.reports.values();
-  const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
+  const isEmpty = report === undefined || (report.ok && report.metadata.keys === 0);
   if (isEmpty || !report.ok) {
     const problem = isEmpty
       ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
@@ -81,7 +73,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     'If the others have a leader and do not list it, stop Vault and move vault.db away first. With that file, Vault is already initialized and cannot join.',
     'If quorum is permanently lost, run `raft log diff --alone` on an intact server.',
     ...suggestLocalStateRecovery('Vault', { ...server, state }, 'If none is intact,'),
-    `vault.db lists these servers: ${state.servers ?? 'none'}.`,
+    `vault.db lists these servers: ${state.servers ? formatServerList(state.servers) : 'none'}.`,
   ];
 }
 
@@ -97,7 +89,7 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
     index: report?.ok === true ? report.index : undefined,
     term: report?.term,
     preventsStart: report?.ok === false,
-    servers: report?.servers || undefined,
+    servers: report?.servers.length ? report.servers : undefined,
   };
 }
 
@@ -158,11 +150,11 @@ function* readDatabase(
   );
   return {
     ok: problems.length === 0,
-    facts: [createFact('index', index), createFact('term', term), createFact('keys', keyCount)],
+    metadata: { index, term, keys: keyCount },
     problems: problems.slice(0, PROBLEMS_MAX),
     index,
     term,
-    servers: formatServerList(servers),
+    servers,
     transactionId: database?.meta.transactionId,
   };
 }

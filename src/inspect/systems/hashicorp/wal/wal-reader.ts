@@ -3,10 +3,10 @@ import type { Problem } from '../../../../logfmt/damage.ts';
 import type { Position } from '../../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader, ServerFiles } from '../../log-format.ts';
-import { createFact } from '../../log-format.ts';
+import type { LogMetadata } from '../../../model/metadata.ts';
+import type { ForeignFile, ForeignLogVisitor, ForeignReader, ServerFiles } from '../../log-format.ts';
 import { EntryDecoder } from '../entry-decoder.ts';
-import { listStableStoreFacts } from '../raft-log.ts';
+import { decodeStableStore } from '../raft-log.ts';
 import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
 import { parseWalSegmentName, readWalBatch, type WalBatch } from './segment.ts';
@@ -36,15 +36,15 @@ export class RaftWalReader implements ForeignReader {
     this.#visitor = visitor;
   }
 
-  get facts(): readonly ForeignFact[] {
+  get metadata(): LogMetadata {
     const decodeUint64LE = (bytes: Uint8Array) =>
       bytes.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true) : undefined;
     const { firstIndex = 0, minIndex = 0 } = this.#loadedCatalog?.segments[0] ?? {};
-    return [
-      ...this.#decoder.facts,
-      ...(minIndex > firstIndex ? [createFact('deletedBefore', minIndex)] : []),
-      ...listStableStoreFacts(this.#loadedCatalog?.stableStoreValues ?? new Map(), decodeUint64LE),
-    ];
+    return {
+      ...this.#decoder.metadata,
+      deletedBefore: minIndex > firstIndex ? BigInt(minIndex) : undefined,
+      ...decodeStableStore(this.#loadedCatalog?.stableStoreValues ?? new Map(), decodeUint64LE),
+    };
   }
 
   *#readCatalog(): ReadSteps<void> {
