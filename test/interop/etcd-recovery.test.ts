@@ -2,7 +2,7 @@
 
 import { copyFileSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, type TestContext } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { raft, unusedUrl } from '../e2e/commands/runner.ts';
 import { createEtcd, type Etcd, startEtcd, startEtcdCluster } from './etcd.ts';
@@ -34,7 +34,7 @@ describe('raft log verify', () => {
     await etcd.stop();
     rmSync(etcd.getPath('wal'), { recursive: true });
 
-    await runScript(await readAdvice(VERIFY, /restore this database/, etcd), etcd);
+    await runWithWalDirectory(await readAdvice(VERIFY, /restore this database/, etcd), etcd);
     await etcd.start();
     expect((await readHeader(etcd)).revision).toBe(header.revision);
     await expectRecovered(etcd, state);
@@ -113,7 +113,7 @@ describe('raft log verify', () => {
     await etcd.stop();
     rmSync(etcd.getPath('wal'), { recursive: true });
 
-    await runScript(await readAdvice(['log', 'verify', etcd.dataDir], /restore this database/, etcd), etcd);
+    await runWithWalDirectory(await readAdvice(['log', 'verify', etcd.dataDir], /restore this database/, etcd), etcd);
     await startStaticPod(etcd);
     await expectFenced(etcd, header);
     await expectRecovered(etcd, state);
@@ -160,6 +160,27 @@ describe('raft log diff --alone, after quorum is lost', () => {
   });
 });
 
+describe('a member with --wal-dir', () => {
+  async function startWithWalDirectory(context: TestContext) {
+    const etcd = await createEtcd(context);
+    etcd.settings.ETCD_WAL_DIR = 'fast disk';
+    await etcd.start();
+    return { etcd, ...(await fill(etcd)) };
+  }
+
+  it('is restored only once its log is named, and does not apply that log again', async (context) => {
+    const { etcd, state, header } = await startWithWalDirectory(context);
+    await etcd.stop();
+
+    const commands = await readAdvice(VERIFY, /restore this database/, etcd);
+    await expect(runScript(commands, etcd)).rejects.toThrow('WAL_DIR: set it');
+    await runWithWalDirectory(commands, etcd);
+    await etcd.start();
+    expect((await readHeader(etcd)).revision).toBe(header.revision);
+    await expectRecovered(etcd, state);
+  });
+});
+
 describe('a database that has reached its quota', () => {
   it('accepts writes after the commands of raft log verify', async (context) => {
     const etcd = await createEtcd(context);
@@ -190,6 +211,11 @@ async function fill(etcd: Etcd) {
 /** The commands ask for this variable if the database has no client URLs, as with etcd 3.5.16. */
 function runWithEndpoint(commands: string, { cwd, url }: Etcd): Promise<string> {
   return runScript(commands, { cwd, env: { ENDPOINT: url } });
+}
+
+/** The commands ask for this variable if `raft` has not found the log. */
+function runWithWalDirectory(commands: string, etcd: Etcd): Promise<string> {
+  return runScript(commands, { cwd: etcd.cwd, env: { WAL_DIR: etcd.settings.ETCD_WAL_DIR ?? etcd.getPath('wal') } });
 }
 
 async function stopAndDamage(etcd: Etcd, signal?: NodeJS.Signals): Promise<void> {

@@ -34,6 +34,9 @@ const MISSING_DATABASE_WARNING =
 const UNLISTED_MEMBER_WARNING =
   'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
+export const WAL_DIRECTORY_WARNING =
+  'If etcd runs with --wal-dir, its log is there, and the member may be healthy: run raft again with --wal-dir DIR. The rest applies only if the log is lost.';
+
 const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
 
 /** etcd 3.5.1 to 3.5.19 do not record a promotion in the database, so the member may be a voter. */
@@ -168,6 +171,7 @@ function listWarnings({ database }: MemberFiles, { metadata }: CheckedLog): read
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
   const database = await readMemberDatabase(files);
   return [
+    WAL_DIRECTORY_WARNING,
     'Do not start etcd: it would create a new log, and could lose its next writes.',
     'With --initial-cluster-state=new in a running cluster, it would exit: "has already been bootstrapped".',
     ...suggestMemberReplacement(await collectAdviceContext(undefined, files, database)),

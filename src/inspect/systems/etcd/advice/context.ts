@@ -15,6 +15,8 @@ const VARIABLE_PATTERN = /"\$\{\w+:\?[^}]*\}"/g;
 /** Matches a call of a program that a host may lack. */
 const PROGRAM_PATTERN = /(?<=^|&& |\|\| )(etcd|etcdctl|etcdutl)(?= |$)/gm;
 
+const WAL_DIRECTORY_VARIABLE = requireVariable('WAL_DIR', 'the --wal-dir of etcd, or else the path of member/wal');
+
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
   readonly database: EtcdDatabaseReport | undefined;
@@ -29,6 +31,8 @@ export interface AdviceContext {
   readonly members: readonly ForeignMember[];
   /** Quoted for a shell, like the directories below. */
   readonly dataDirectory: string;
+  /** etcd's `--wal-dir`, or a variable for it if the log may be there. Undefined if the log is in `member/wal`. */
+  readonly walDirectory: string | undefined;
   /** Unused paths in the data directory: one to keep the member's present files, and one to restore into. */
   readonly oldDirectory: string;
   readonly newDirectory: string;
@@ -63,6 +67,8 @@ export async function collectAdviceContext(
       : quoteShellArg(path.replace(MEMBER_SUBDIRECTORY_PATTERN, '') || '.');
   const takenNames = path === undefined ? [] : await files.list('../..');
   const isCopy = path === undefined && database !== undefined;
+  // A database without a log, or a log on its own, is also what a healthy member with `--wal-dir` looks like.
+  const mayHaveWalDirectory = log === undefined || (path === undefined && !isCopy);
   return {
     installation: await findInstallationOfFiles(files),
     database,
@@ -72,6 +78,7 @@ export async function collectAdviceContext(
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
     members,
     dataDirectory,
+    walDirectory: mayHaveWalDirectory ? WAL_DIRECTORY_VARIABLE : undefined,
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
     salvageSource: isCopy ? quoteShellArg(files.directory) : dataDirectory,

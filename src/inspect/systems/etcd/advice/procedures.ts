@@ -28,6 +28,12 @@ const BUMP_REVISION_NOTE = '# --bump-revision needs etcdutl 3.5.10 or later.';
 const V2_KEYS_NOTE =
   '# A restore drops all keys of the v2 API (--enable-v2), which Patroni can use. They are only in the old log and *.snap files.';
 
+/** etcd ignores a restored `member/wal` if it has `--wal-dir`, and applies its old log to the restored database. */
+const WAL_FLAG_NOTE = '# If etcd runs with --wal-dir, do not paste this. Run raft again with --wal-dir DIR.';
+
+const NEW_WAL_NOTE =
+  '# If etcd runs with --wal-dir, give this command and etcd a new --wal-dir. With its old log, etcd would apply writes twice.';
+
 const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
 
@@ -39,7 +45,7 @@ const UNKNOWN_MEMBERS_NOTE =
   '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost. Also add an --initial-cluster-token that this cluster has never used, or a member with the old data could join it.';
 
 export function buildProcedures(context: AdviceContext): Procedures {
-  const { installation, database, self, members, dataDirectory, oldDirectory, newDirectory } = context;
+  const { installation, database, self, members, dataDirectory, walDirectory, oldDirectory, newDirectory } = context;
   if (installation?.kind === 'k3s' || installation?.kind === 'rke2')
     return buildRancherProcedures(context, installation.kind);
   if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context);
@@ -49,7 +55,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
     ...note,
     ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory), ...commands]),
   ];
-  const moveAside = `mv -T ${dataDirectory}/member ${oldDirectory}`;
+  const { keepCopy, moveAside, install } = formatFileMoves(context);
   const others = members.filter((member) => member !== self);
   const etcdctl = formatEtcdctl(others, formatTlsFlags(installation));
   const { name, peerUrls } = quoteMember(self);
@@ -61,11 +67,12 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const source = `${file}${bumpsRevision ? BUMP_REVISION_FLAGS : ''}`;
   const restoreCluster = (newMembers: readonly ForeignMember[]) => [
     ...listVersionNotes(context.clusterVersion, bumpsRevision),
+    ...(walDirectory === undefined ? [WAL_FLAG_NOTE] : []),
     ...whileStopped([
       `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
       `chown -R --reference=${dataDirectory} ${newDirectory}`,
-      `${moveAside} && mv ${newDirectory}/member ${dataDirectory}/ && rmdir ${newDirectory}`,
+      ...install,
       ...start,
     ]),
   ];
@@ -80,7 +87,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
     rejoin: whileStopped([
       ...(self?.isRemoved ? [] : [remove]),
       `${etcdctl} member add ${name} --peer-urls=${peerUrls}`,
-      moveAside,
+      ...moveAside,
       ...join,
     ]),
     restore: [...restoreCluster(members), ...(members.length === 1 ? [] : [otherMembersNote])],
@@ -90,8 +97,37 @@ export function buildProcedures(context: AdviceContext): Procedures {
       `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`,
       ...start,
     ]),
-    continueAlone: [...whileStopped([`cp -aT ${dataDirectory}/member ${oldDirectory}`, ...force]), ADD_MEMBERS_NOTE],
+    continueAlone: [...whileStopped([...keepCopy, ...force]), ADD_MEMBERS_NOTE],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
+  };
+}
+
+/** Returns the commands that copy the member's files, move them aside, and replace them with the restored ones. */
+function formatFileMoves({ dataDirectory, walDirectory, oldDirectory, newDirectory }: AdviceContext) {
+  const copyMember = `cp -aT ${dataDirectory}/member ${oldDirectory}`;
+  const moveMember = `mv -T ${dataDirectory}/member ${oldDirectory}`;
+  const installMember = `mv ${newDirectory}/member ${dataDirectory}/`;
+  if (walDirectory === undefined)
+    return {
+      keepCopy: [copyMember],
+      moveAside: [moveMember],
+      install: [`${moveMember} && ${installMember} && rmdir ${newDirectory}`],
+    };
+  // Only the files are moved, because the directory can be a mount point or a link. It can also be lost.
+  const oldWal = `${oldDirectory}/wal-dir`;
+  const moveAside = [
+    `${moveMember} && mkdir ${oldWal} && wal=${walDirectory}`,
+    `{ test ! -e "$wal" || find "$wal/" -maxdepth 1 -name '*.wal' -exec mv -t ${oldWal} {} +; }`,
+  ];
+  return {
+    keepCopy: [copyMember, `cp -a ${walDirectory}/. ${oldWal}`],
+    moveAside,
+    install: [
+      ...moveAside,
+      `mv ${newDirectory}/member/wal ${newDirectory}/ && ${installMember}`,
+      `mkdir -p -m 700 "$wal" && chown --reference=${dataDirectory} "$wal"`,
+      `mv ${newDirectory}/wal/* "$wal/" && rmdir ${newDirectory}/wal ${newDirectory}`,
+    ],
   };
 }
 
@@ -106,7 +142,8 @@ function listVersionNotes(clusterVersion: string, bumpsRevision: boolean): reado
 type EtcdControl = Readonly<Record<'note' | 'stop' | 'start' | 'join' | 'force', readonly string[]>>;
 
 /** The files do not show what runs a service or with which options, so its operator stops and starts it. */
-function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
+function controlService({ self, dataDirectory, walDirectory }: AdviceContext): EtcdControl {
+  const walFlag = walDirectory === undefined ? '' : ` --wal-dir ${walDirectory}`;
   const { name } = quoteMember(self);
   return {
     note: ['# Stop etcd on this host first.'],
@@ -114,7 +151,7 @@ function controlService({ self, dataDirectory }: AdviceContext): EtcdControl {
     start: ["echo 'Now start etcd.'"],
     join: ["echo 'Now start etcd with the settings above.'"],
     force: [
-      `etcd --name ${name} --data-dir ${dataDirectory} --force-new-cluster   # add its usual flags; omit this one on later starts`,
+      `etcd --name ${name} --data-dir ${dataDirectory}${walFlag} --force-new-cluster   # add its usual flags; omit this one on later starts`,
     ],
   };
 }
@@ -238,6 +275,7 @@ function formatFileRestore(
       ? [command, UNKNOWN_MEMBERS_NOTE]
       : [`${command} \\`, `  ${formatMemberFlags(members[0], members)}`]),
     ...(members.length > 1 ? [OTHER_MEMBERS_NOTE, USED_TOKEN_NOTE] : []),
+    NEW_WAL_NOTE,
     ...listVersionNotes(clusterVersion, bumpsRevision),
   ].map((line) => `  ${line}`);
 }
