@@ -22,7 +22,7 @@ export interface LogMetadata {
   readonly votedFor?: string | undefined;
   readonly committedThrough?: bigint;
   /** The first index that counts, if the first file still has deleted entries. */
-  readonly deletedBefore?: bigint | undefined;
+  readonly deletedBefore?: number | undefined;
   /** Whether the server has recorded its own removal from the cluster. */
   readonly removed?: boolean;
   readonly freeList?: 'damaged' | undefined;

@@ -177,7 +177,7 @@ function findStateFailure(
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   // raft-wal keeps deleted entries in its first file.
-  const firstIndex = metadata.deletedBefore ?? first?.index ?? 0n;
+  const firstIndex = BigInt(metadata.deletedBefore ?? first?.index ?? 0n);
   if (firstIndex <= (stateIndex ?? 0n) + 1n || (reports.size === 0 && isOutsideDataDirectory)) return undefined;
   const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state is at entry ${stateIndex}`;
   return `would not start: ${stateText}, but its log starts at entry ${firstIndex}`;

@@ -42,7 +42,7 @@ export class RaftWalReader implements ForeignReader {
     const { firstIndex = 0, minIndex = 0 } = this.#loadedCatalog?.segments[0] ?? {};
     return {
       ...this.#decoder.metadata,
-      deletedBefore: minIndex > firstIndex ? BigInt(minIndex) : undefined,
+      deletedBefore: minIndex > firstIndex ? minIndex : undefined,
       ...decodeStableStore(this.#loadedCatalog?.stableStoreValues ?? new Map(), decodeUint64LE),
     };
   }
