@@ -22,8 +22,23 @@ export function replaceProtoFields(
   return concatBytes([...pieces, message.subarray(copiedUntilOffset)]);
 }
 
+type FieldValue = Uint8Array | bigint;
+
+/** Encodes a message in the order of `fieldNumbers`. A list is a repeated field, and undefined is omitted. */
+export function encodeProtoMessage<Name extends string>(
+  fieldNumbers: Readonly<Record<Name, number>>,
+  values: { readonly [Each in NoInfer<Name>]?: FieldValue | FieldValue[] | undefined },
+): Uint8Array {
+  const fields: Uint8Array[] = [];
+  for (const name in fieldNumbers) {
+    const value: FieldValue | FieldValue[] = values[name] ?? [];
+    for (const each of Array.isArray(value) ? value : [value]) fields.push(encodeProtoField(fieldNumbers[name], each));
+  }
+  return concatBytes(fields);
+}
+
 /** Encodes an integer or a length-delimited field. */
-export function encodeProtoField(field: number, value: Uint8Array | bigint): Uint8Array {
+export function encodeProtoField(field: number, value: FieldValue): Uint8Array {
   return typeof value === 'bigint'
     ? concatBytes([encodeVarint(field * 8), encodeVarint(value)])
     : concatBytes([encodeVarint(field * 8 + 2), encodeVarint(value.length), value]);

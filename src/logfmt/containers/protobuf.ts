@@ -1,5 +1,6 @@
 // Decodes Protocol Buffers (https://protobuf.dev/programming-guides/encoding/) without a schema. `FieldReader` is a
-// fast cursor over the fields, and `ProtoMessage` gives access by field number.
+// fast cursor over the fields, and `ProtoMessage` gives access by field number. Each system names its numbers in a
+// `messages.ts`.
 
 import { decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 

@@ -1,12 +1,39 @@
-// Describes etcd log entries on one line and lists the keys that they change. Numbers passed to `getMessage`,
-// `getString` and the like are protobuf field numbers.
+// Describes etcd log entries on one line and lists the keys that they change.
 
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import {
+  AlarmRequest,
+  AuthPermission,
+  AuthRequest,
+  ClusterVersionRequest,
+  CompactionRequest,
+  ConfChange,
+  ConfChangeSingle,
+  ConfChangeV2,
+  DeleteRangeRequest,
+  DowngradeRequest,
+  GrantPermissionRequest,
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  MemberAttributes,
+  MemberAttributesRequest,
+  PutRequest,
+  RaftRequest,
+  RangeRequest,
+  RequestOp,
+  RevokePermissionRequest,
+  TxnCompare,
+  TxnRequest,
+  UserRoleRequest,
+  V2Request,
+} from '../../etcd/format/messages.ts';
 import type { ForeignMember, ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/describe-object.ts';
+import { COMPARE_VALUE_FIELDS } from './request.ts';
 
 /** The types of entries (raftpb.EntryType). */
 export const ENTRY_NORMAL = 0;
@@ -32,8 +59,10 @@ export function decodeEtcdPayload(type: number, data: Uint8Array): ForeignPayloa
     return createPayload('configuration', summarizeConfChange(message));
   if (message !== undefined && type === ENTRY_CONF_CHANGE_V2) {
     const changes = message
-      .getMessages(2)
-      .map((change) => describeMemberChange(change.getUint64(1), change.getUint64(2)));
+      .getMessages(ConfChangeV2.changes)
+      .map((change) =>
+        describeMemberChange(change.getUint64(ConfChangeSingle.type), change.getUint64(ConfChangeSingle.nodeId)),
+      );
     return createPayload('configuration', {
       describe: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
@@ -64,15 +93,17 @@ export function formatEtcdId(id: bigint): string {
   return id.toString(16);
 }
 
-/** Summarizes a raftpb.ConfChange (type = 2, node_id = 3, context = 4). The context describes the member in JSON. */
+/** Summarizes a raftpb.ConfChange. The context describes the member in JSON. */
 function summarizeConfChange(change: ProtoMessage): RequestSummary {
-  const id = formatEtcdId(change.getUint64(3));
-  const removalField = change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER ? { isRemoved: true as const } : {};
-  const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(4)), ...removalField };
+  const id = formatEtcdId(change.getUint64(ConfChange.nodeId));
+  const removalField =
+    change.getUint64(ConfChange.type) === CONF_CHANGE_REMOVE_MEMBER ? { isRemoved: true as const } : {};
+  const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(ConfChange.context)), ...removalField };
   const nameSuffix = member.name === undefined ? '' : ` (${member.name})`;
   const addressSuffix = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
   return {
-    describe: () => `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${nameSuffix}${addressSuffix}`,
+    describe: () =>
+      `${describeMemberChange(change.getUint64(ConfChange.type), change.getUint64(ConfChange.nodeId))}${nameSuffix}${addressSuffix}`,
     member,
   };
 }
@@ -100,67 +131,76 @@ export function parseMemberAttributes(json: string): Omit<ForeignMember, 'id'> {
 /** Matches `/0/members/ID/attributes` and `/0/members/ID/raftAttributes`. */
 const MEMBER_PATH_PATTERN = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
 
-/** etcdserverpb.Request (method = 2, path = 3, value = 4): the v2 API, which etcd 3.4 uses for its own records. */
+/** etcdserverpb.Request: the v2 API, which etcd 3.4 uses for its own records. */
 function summarizeV2Request(request: ProtoMessage): RequestSummary {
-  const path = request.getString(3);
-  const value = request.getString(4);
+  const path = request.getString(V2Request.path);
+  const value = request.getString(V2Request.value);
   const id = MEMBER_PATH_PATTERN.exec(path)?.[1];
   if (id !== undefined && value !== '')
     return { describe: () => `describe member ${id}: ${value}`, member: { id, ...parseMemberAttributes(value) } };
-  return { describe: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
+  return { describe: () => `${request.getString(V2Request.method)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
-/** Keyed by field number in etcdserverpb.InternalRaftRequest. Excludes requests that change keys or members. */
+/** Excludes requests that change keys or members. */
 const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
-  3: describeRead,
-  7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
-  8: (lease) => `grant lease ${formatEtcdId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
-  9: (lease) => `revoke lease ${formatEtcdId(lease.getUint64(1))}`,
-  10: describeAlarm,
-  11: (request) => `checkpoint the remaining TTL of ${pluralize(request.getMessages(1).length, 'lease')}`,
-  1000: () => 'enable authentication',
-  1011: () => 'disable authentication',
-  1012: (login) => `log in user ${quote(login.getString(1))}`,
-  1013: () => 'show the status of authentication',
+  [RaftRequest.range]: describeRead,
+  [RaftRequest.compaction]: (compaction) =>
+    `compact through revision ${compaction.getUint64(CompactionRequest.revision)}`,
+  [RaftRequest.leaseGrant]: (lease) =>
+    `grant lease ${formatEtcdId(lease.getUint64(LeaseGrantRequest.id))} for ${lease.getUint64(LeaseGrantRequest.ttl)} s`,
+  [RaftRequest.leaseRevoke]: (lease) => `revoke lease ${formatEtcdId(lease.getUint64(LeaseRevokeRequest.id))}`,
+  [RaftRequest.alarm]: describeAlarm,
+  [RaftRequest.leaseCheckpoint]: (request) =>
+    `checkpoint the remaining TTL of ${pluralize(request.getMessages(LeaseCheckpointRequest.checkpoints).length, 'lease')}`,
+  [RaftRequest.authEnable]: () => 'enable authentication',
+  [RaftRequest.authDisable]: () => 'disable authentication',
+  [RaftRequest.authenticate]: (login) => `log in user ${quote(login.getString(AuthRequest.name))}`,
+  [RaftRequest.authStatus]: () => 'show the status of authentication',
   // Never show the passwords in user requests.
-  1100: (user) => `add user ${quote(user.getString(1))}`,
-  1101: (user) => `delete user ${quote(user.getString(1))}`,
-  1102: (user) => `show user ${quote(user.getString(1))}`,
-  1103: (user) => `change the password of user ${quote(user.getString(1))}`,
-  1104: (grant) => `grant role ${quote(grant.getString(2))} to user ${quote(grant.getString(1))}`,
-  1105: (revoke) => `revoke role ${quote(revoke.getString(2))} from user ${quote(revoke.getString(1))}`,
-  1106: () => 'list users',
-  1107: () => 'list roles',
-  1200: (role) => `add role ${quote(role.getString(1))}`,
-  1201: (role) => `delete role ${quote(role.getString(1))}`,
-  1202: (role) => `show role ${quote(role.getString(1))}`,
-  1203: (grant) =>
-    `grant a permission on ${quote(grant.getMessage(2)?.getString(2) ?? '')} to role ${quote(grant.getString(1))}`,
-  1204: (revoke) => `revoke a permission on ${quote(revoke.getString(2))} from role ${quote(revoke.getString(1))}`,
-  1300: (version) => `set the version of the cluster to ${version.getString(1)}`,
-  1302: (downgrade) =>
-    downgrade.getUint64(1) === 1n ? `begin the downgrade to ${downgrade.getString(2)}` : 'end the downgrade',
+  [RaftRequest.userAdd]: (user) => `add user ${quote(user.getString(AuthRequest.name))}`,
+  [RaftRequest.userDelete]: (user) => `delete user ${quote(user.getString(AuthRequest.name))}`,
+  [RaftRequest.userGet]: (user) => `show user ${quote(user.getString(AuthRequest.name))}`,
+  [RaftRequest.userChangePassword]: (user) => `change the password of user ${quote(user.getString(AuthRequest.name))}`,
+  [RaftRequest.userGrantRole]: (grant) =>
+    `grant role ${quote(grant.getString(UserRoleRequest.role))} to user ${quote(grant.getString(UserRoleRequest.user))}`,
+  [RaftRequest.userRevokeRole]: (revoke) =>
+    `revoke role ${quote(revoke.getString(UserRoleRequest.role))} from user ${quote(revoke.getString(UserRoleRequest.user))}`,
+  [RaftRequest.userList]: () => 'list users',
+  [RaftRequest.roleList]: () => 'list roles',
+  [RaftRequest.roleAdd]: (role) => `add role ${quote(role.getString(AuthRequest.name))}`,
+  [RaftRequest.roleDelete]: (role) => `delete role ${quote(role.getString(AuthRequest.name))}`,
+  [RaftRequest.roleGet]: (role) => `show role ${quote(role.getString(AuthRequest.name))}`,
+  [RaftRequest.roleGrantPermission]: (grant) =>
+    `grant a permission on ${quote(grant.getMessage(GrantPermissionRequest.permission)?.getString(AuthPermission.key) ?? '')} to role ${quote(grant.getString(GrantPermissionRequest.role))}`,
+  [RaftRequest.roleRevokePermission]: (revoke) =>
+    `revoke a permission on ${quote(revoke.getString(RevokePermissionRequest.key))} from role ${quote(revoke.getString(RevokePermissionRequest.role))}`,
+  [RaftRequest.clusterVersionSet]: (version) =>
+    `set the version of the cluster to ${version.getString(ClusterVersionRequest.version)}`,
+  [RaftRequest.downgradeInfoSet]: (downgrade) =>
+    downgrade.getUint64(DowngradeRequest.enabled) === 1n
+      ? `begin the downgrade to ${downgrade.getString(DowngradeRequest.version)}`
+      : 'end the downgrade',
 };
 
-/** The other requests: v2, put, delete, transaction, member attributes, and the downgrade test of etcd 3.6. */
-const OTHER_REQUEST_FIELDS = [2, 4, 5, 6, 1301, 9900];
+const REQUEST_FIELDS: ReadonlySet<number> = new Set(
+  Object.values(RaftRequest).filter((field) => field !== RaftRequest.id && field !== RaftRequest.header),
+);
 
 /** Whether any of etcd 3.4 to 3.7 can apply this type of etcdserverpb.InternalRaftRequest. */
 export function hasKnownRequestType(request: ProtoMessage): boolean {
-  return request.fieldNumbers.some((field) => field in DESCRIBERS_BY_FIELD || OTHER_REQUEST_FIELDS.includes(field));
+  return request.fieldNumbers.some((field) => REQUEST_FIELDS.has(field));
 }
 
 function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
-  // A v2 request has an HTTP method in field 2 and a path in field 3.
-  if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/')) return summarizeV2Request(message);
-  // etcdserverpb.InternalRaftRequest: put = 4, delete_range = 5, txn = 6.
-  const put = message.getMessage(4);
+  if (/^[A-Z]+$/.test(message.getString(V2Request.method)) && message.getString(V2Request.path).startsWith('/'))
+    return summarizeV2Request(message);
+  const put = message.getMessage(RaftRequest.put);
   if (put !== undefined) return summarizePut(put);
-  const deleteRange = message.getMessage(5);
+  const deleteRange = message.getMessage(RaftRequest.deleteRange);
   if (deleteRange !== undefined) return summarizeDelete(deleteRange);
-  const txn = message.getMessage(6);
+  const txn = message.getMessage(RaftRequest.txn);
   if (txn !== undefined) return summarizeTransaction(txn);
-  const attributes = message.getMessage(1301);
+  const attributes = message.getMessage(RaftRequest.memberAttributesSet);
   if (attributes !== undefined) return summarizeMemberAttributes(attributes);
   for (const field of message.fieldNumbers) {
     const describeRequest = DESCRIBERS_BY_FIELD[field];
@@ -170,17 +210,18 @@ function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   return undefined;
 }
 
-/** Since etcd 3.6, a member publishes its name with this request (member_ID = 1, member_attributes = 2). */
+/** Since etcd 3.6, a member publishes its name with this request. */
 function summarizeMemberAttributes(request: ProtoMessage): RequestSummary {
-  const id = formatEtcdId(request.getUint64(1));
-  const name = request.getMessage(2)?.getString(1) ?? '';
+  const id = formatEtcdId(request.getUint64(MemberAttributesRequest.memberId));
+  const name = request.getMessage(MemberAttributesRequest.attributes)?.getString(MemberAttributes.name) ?? '';
   return { describe: () => `set the attributes of member ${id}: ${quote(name)}`, member: name ? { id, name } : { id } };
 }
 
 function summarizePut(put: ProtoMessage): RequestSummary {
-  const key = put.getString(1);
-  const value = put.getBytes(2);
-  const leaseSuffix = put.getUint64(3) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(3))}`;
+  const key = put.getString(PutRequest.key);
+  const value = put.getBytes(PutRequest.value);
+  const leaseSuffix =
+    put.getUint64(PutRequest.lease) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(PutRequest.lease))}`;
   return {
     describe: () => `put ${quote(key)} = ${formatValue(value)}${leaseSuffix}`,
     changes: [
@@ -207,17 +248,20 @@ export function findResourcePrefix(key: string): string | undefined {
 }
 
 function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
-  const key = deleteRange.getString(1);
-  const rangeEnd = deleteRange.getBytes(2);
+  const key = deleteRange.getString(DeleteRangeRequest.key);
+  const rangeEnd = deleteRange.getBytes(DeleteRangeRequest.rangeEnd);
   const isRange = rangeEnd.length > 0;
   // In etcd, a range end of one zero byte means "to the last key".
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const isInRange = (candidateKey: string) => {
     const bytes = encodeUtf8(candidateKey);
-    return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0);
+    return (
+      compareBytes(bytes, deleteRange.getBytes(DeleteRangeRequest.key)) >= 0 &&
+      (isUnbounded || compareBytes(bytes, rangeEnd) < 0)
+    );
   };
   return {
-    describe: () => `delete ${describeKeyRange(deleteRange.getBytes(1), rangeEnd)}`,
+    describe: () => `delete ${describeKeyRange(deleteRange.getBytes(DeleteRangeRequest.key), rangeEnd)}`,
     changes: [
       isRange
         ? { op: 'delete-range', key, value: '', isInDeletedRange: isInRange }
@@ -227,7 +271,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
 }
 
 function describeRead(range: ProtoMessage): string {
-  return `get ${describeKeyRange(range.getBytes(1), range.getBytes(2))}`;
+  return `get ${describeKeyRange(range.getBytes(RangeRequest.key), range.getBytes(RangeRequest.rangeEnd))}`;
 }
 
 /** Describes a single key, a prefix, or a range with an exclusive end. */
@@ -244,14 +288,13 @@ function describeKeyRange(key: Uint8Array, rangeEnd: Uint8Array): string {
     : `all keys from ${quotedKey} to ${quote(decodeUtf8(rangeEnd))} (exclusive)`;
 }
 
-/** Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3). */
 function summarizeTransaction(txn: ProtoMessage): RequestSummary {
-  const successOps = txn.getMessages(2).map(summarizeRequestOp);
-  const failureOps = txn.getMessages(3).map(summarizeRequestOp);
+  const successOps = txn.getMessages(TxnRequest.success).map(summarizeRequestOp);
+  const failureOps = txn.getMessages(TxnRequest.failure).map(summarizeRequestOp);
   const describe = () => {
     const [firstChange, ...otherChanges] = successOps.flatMap(({ changes = [] }) => changes);
     const conditions = txn
-      .getMessages(1)
+      .getMessages(TxnRequest.compare)
       .map((compare) => describeCondition(compare, otherChanges.length === 0 ? firstChange?.key : undefined));
     const ifClause = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
     // Show the failure branch only if it writes. Most clients just read the key again there.
@@ -269,29 +312,28 @@ function describeOperations(operations: readonly RequestSummary[]): string {
 
 /** Summarizes one operation of a transaction (etcdserverpb.RequestOp). */
 function summarizeRequestOp(requestOp: ProtoMessage): RequestSummary {
-  const range = requestOp.getMessage(1);
-  const put = requestOp.getMessage(2);
-  const deleteRange = requestOp.getMessage(3);
-  const txn = requestOp.getMessage(4);
+  const range = requestOp.getMessage(RequestOp.range);
+  const put = requestOp.getMessage(RequestOp.put);
+  const deleteRange = requestOp.getMessage(RequestOp.deleteRange);
+  const txn = requestOp.getMessage(RequestOp.txn);
   if (range !== undefined) return { describe: () => describeRead(range) };
   if (put !== undefined) return summarizePut(put);
   if (deleteRange !== undefined) return summarizeDelete(deleteRange);
   return txn === undefined ? { describe: () => 'nothing' } : summarizeTransaction(txn);
 }
 
-/**
- * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3, range_end = 64; the operand of target N is in field N + 4).
- * `onlyChangedKey` is set if the transaction changes a single key. The description calls that key "it".
- */
+/** `onlyChangedKey` is set if the transaction changes a single key. The description calls that key "it". */
 function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undefined): string {
-  const operator = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
-  const target = Number(compare.getUint64(2));
-  const isRange = compare.getBytes(64).length > 0;
-  const isChangedKey = !isRange && compare.getString(3) === onlyChangedKey;
-  const keys = describeKeyRange(compare.getBytes(3), compare.getBytes(64));
+  const operator = ['=', '>', '<', '!='][Number(compare.getUint64(TxnCompare.result))] ?? '?';
+  const target = Number(compare.getUint64(TxnCompare.target));
+  const isRange = compare.getBytes(TxnCompare.rangeEnd).length > 0;
+  const isChangedKey = !isRange && compare.getString(TxnCompare.key) === onlyChangedKey;
+  const keys = describeKeyRange(compare.getBytes(TxnCompare.key), compare.getBytes(TxnCompare.rangeEnd));
   const targetName = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
   const operandText =
-    target === 3 ? formatValue(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
+    target === 3
+      ? formatValue(compare.getBytes(TxnCompare.value))
+      : String(compare.getUint64(COMPARE_VALUE_FIELDS[target] ?? 0));
   // A key that does not exist has revision and version 0.
   if (operator === '=' && operandText === '0' && target <= 2)
     return isRange ? `${keys} are absent` : `${isChangedKey ? 'it' : keys} does not exist`;
@@ -299,9 +341,9 @@ function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undef
 }
 
 function describeAlarm(alarm: ProtoMessage): string {
-  const action = ['show', 'raise', 'clear'][Number(alarm.getUint64(1))] ?? 'change';
-  const alarmName = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.getUint64(3))] ?? 'an';
-  return `${action} ${alarmName} alarm of member ${formatEtcdId(alarm.getUint64(2))}`;
+  const action = ['show', 'raise', 'clear'][Number(alarm.getUint64(AlarmRequest.action))] ?? 'change';
+  const alarmName = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.getUint64(AlarmRequest.alarm))] ?? 'an';
+  return `${action} ${alarmName} alarm of member ${formatEtcdId(alarm.getUint64(AlarmRequest.memberId))}`;
 }
 
 function quote(text: string): string {

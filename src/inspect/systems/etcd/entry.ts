@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+import { RaftEntry } from '../../etcd/format/messages.ts';
 import type { LogEntry } from '../foreign-entry.ts';
 import { ForeignDetails } from '../foreign-entry.ts';
 import { decodeEtcdPayload, ENTRY_CONF_CHANGE } from './describe-entry.ts';
@@ -17,10 +18,10 @@ export function decodeWalEntry(
   let index = 0n;
   let command = EMPTY_BYTES;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) entryType = reader.readNumber();
-    else if (field === 2) term = reader.readUint64();
-    else if (field === 3) index = reader.readUint64();
-    else if (field === 4) command = reader.readBytes();
+    if (field === RaftEntry.type) entryType = reader.readNumber();
+    else if (field === RaftEntry.term) term = reader.readUint64();
+    else if (field === RaftEntry.index) index = reader.readUint64();
+    else if (field === RaftEntry.data) command = reader.readBytes();
     else reader.skip();
   }
   const isEmpty = command.length === 0;

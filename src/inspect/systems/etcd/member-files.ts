@@ -2,6 +2,7 @@
 
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
+import { AlarmRequest } from '../../etcd/format/messages.ts';
 import type { ServerFiles } from '../log-format.ts';
 import { openEtcdDatabase } from './history/records.ts';
 import { type Alarm, checkEtcdDatabase, createAlarm, type EtcdDatabaseReport } from './replay/database.ts';
@@ -149,19 +150,27 @@ function hasWholeHistory(wal: StartupWalReader, appliedIndex: number): boolean {
 function listAlarms(database: EtcdDatabaseReport | undefined, { alarmRequests }: StartupWalReader): readonly Alarm[] {
   let alarms = database?.alarms ?? [];
   for (const [index, bytes] of alarmRequests) {
-    // etcdserverpb.AlarmRequest: action = 1, member = 2, type = 3. Action 0 only lists the alarms.
+    // Action 0 only lists the alarms.
     const request = ProtoMessage.decode(bytes);
-    if (index <= (database?.consistentIndex ?? 0) || request === undefined || request.getUint64(1) === 0n) continue;
-    const alarm = createAlarm(request.getUint64(2), request.getUint64(3));
+    if (
+      index <= (database?.consistentIndex ?? 0) ||
+      request === undefined ||
+      request.getUint64(AlarmRequest.action) === 0n
+    )
+      continue;
+    const alarm = createAlarm(request.getUint64(AlarmRequest.memberId), request.getUint64(AlarmRequest.alarm));
     alarms = alarms.filter(({ memberId, isCorrupt }) => memberId !== alarm.memberId || isCorrupt !== alarm.isCorrupt);
-    if (request.getUint64(1) === ALARM_ACTIVATE) alarms = [...alarms, alarm];
+    if (request.getUint64(AlarmRequest.action) === ALARM_ACTIVATE) alarms = [...alarms, alarm];
   }
   return alarms;
 }
 
 function raisesNoSpace(alarmRequest: Uint8Array): boolean {
   const request = ProtoMessage.decode(alarmRequest);
-  return request?.getUint64(1) === ALARM_ACTIVATE && !createAlarm(request.getUint64(2), request.getUint64(3)).isCorrupt;
+  return (
+    request?.getUint64(AlarmRequest.action) === ALARM_ACTIVATE &&
+    !createAlarm(request.getUint64(AlarmRequest.memberId), request.getUint64(AlarmRequest.alarm)).isCorrupt
+  );
 }
 
 /** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */

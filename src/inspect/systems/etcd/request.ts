@@ -1,8 +1,19 @@
-// Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations. The numbers
-// compared with `field` are protobuf field numbers.
+// Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations.
 
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import {
+  AlarmRequest,
+  DeleteRangeRequest,
+  Header,
+  PutRequest,
+  RaftRequest,
+  RangeRequest,
+  RequestOp,
+  TxnCompare,
+  TxnRequest,
+  V2Request,
+} from '../../etcd/format/messages.ts';
 
 /** A key as a Latin-1 string, one character per byte, so that string order equals byte order. */
 export type BinaryKey = string & { readonly _binaryKey: never };
@@ -75,25 +86,31 @@ export interface EtcdRequest {
 }
 
 const NO_HEADER: RequestHeader = { id: 0n, user: '', authRevision: 0 };
-/** The field number of the header in etcdserverpb.InternalRaftRequest. */
-export const HEADER_FIELD = 100;
-export const COMPACTION_FIELD = 7;
-export const LEASE_GRANT_FIELD = 8;
-export const LEASE_REVOKE_FIELD = 9;
-export const ALARM_FIELD = 10;
+
 /** The requests that switch authentication on or off, or change a user or a role. */
-const AUTH_CHANGE_FIELDS = [1000, 1011, 1100, 1101, 1103, 1104, 1105, 1200, 1201, 1203, 1204];
+const AUTH_CHANGE_FIELDS: readonly number[] = [
+  RaftRequest.authEnable,
+  RaftRequest.authDisable,
+  RaftRequest.userAdd,
+  RaftRequest.userDelete,
+  RaftRequest.userChangePassword,
+  RaftRequest.userGrantRole,
+  RaftRequest.userRevokeRole,
+  RaftRequest.roleAdd,
+  RaftRequest.roleDelete,
+  RaftRequest.roleGrantPermission,
+  RaftRequest.roleRevokePermission,
+];
 
 export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   const reader = new FieldReader(bytes);
   let header = NO_HEADER;
   let operation: EtcdRequest['operation'] | undefined;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === HEADER_FIELD) header = decodeHeader(reader.readBytes());
-    // An integer in a field other than 1 means that this is a membership change (raftpb.ConfChange), not a request.
-    else if (reader.isVarint && field !== 1) return undefined;
-    // Skip field 1 (the ID in old releases) and field 2 (a v2 API request).
-    else if (field <= 2) reader.skip();
+    if (field === RaftRequest.header) header = decodeHeader(reader.readBytes());
+    // An integer in a field other than the ID means that this is a membership change (raftpb.ConfChange), not a request.
+    else if (reader.isVarint && field !== RaftRequest.id) return undefined;
+    else if (field === RaftRequest.id || field === RaftRequest.v2) reader.skip();
     else operation = decodeOperation(field, reader.readBytes());
   }
   return reader.isValid && operation !== undefined ? { header, operation } : undefined;
@@ -105,7 +122,7 @@ export function changesUsers({ field }: OtherRequest): boolean {
 
 export function changesAlarms({ field, data }: OtherRequest): boolean {
   // Action 0 only lists the alarms.
-  return field === ALARM_FIELD && Boolean(ProtoMessage.decode(data)?.getUint64(1));
+  return field === RaftRequest.alarm && Boolean(ProtoMessage.decode(data)?.getUint64(AlarmRequest.action));
 }
 
 /** Lists an operation and, for a transaction, all that it contains, in both branches. */
@@ -117,18 +134,18 @@ export function listSteps(operation: EtcdRequest['operation']): readonly EtcdReq
 /** Returns the ID of a membership change or a v2 API request, or 0n. Members send a v2 request at startup. */
 export function decodeNonV3RequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
-  return reader.readFieldNumber() === 1 && reader.isVarint ? reader.readUint64() : 0n;
+  return reader.readFieldNumber() === V2Request.id && reader.isVarint ? reader.readUint64() : 0n;
 }
 
 function decodeOperation(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
   switch (field) {
-    case 3:
+    case RaftRequest.range:
       return decodeRange(data);
-    case 4:
+    case RaftRequest.put:
       return decodePut(data);
-    case 5:
+    case RaftRequest.deleteRange:
       return decodeDeleteRange(data);
-    case 6:
+    case RaftRequest.txn:
       return decodeTransaction(data);
     default:
       return { type: 'other', field, data };
@@ -139,9 +156,9 @@ function decodeHeader(bytes: Uint8Array): RequestHeader {
   const reader = new FieldReader(bytes);
   let [id, user, authRevision] = [0n, '', 0];
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) id = reader.readUint64();
-    else if (field === 2) user = Buffer.from(reader.readBytes()).toString();
-    else if (field === 3) authRevision = reader.readNumber();
+    if (field === Header.id) id = reader.readUint64();
+    else if (field === Header.username) user = Buffer.from(reader.readBytes()).toString();
+    else if (field === Header.authRevision) authRevision = reader.readNumber();
     else reader.skip();
   }
   return { id, user, authRevision };
@@ -152,12 +169,12 @@ function decodePut(bytes: Uint8Array): Put {
   let [key, value, lease] = [EMPTY_KEY, EMPTY_BYTES, 0n];
   let [returnsPreviousValue, keepsValue, keepsLease] = [false, false, false];
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) key = toBinaryKey(reader.readBytes());
-    else if (field === 2) value = reader.readBytes();
-    else if (field === 3) lease = reader.readUint64();
-    else if (field === 4) returnsPreviousValue = reader.readNumber() !== 0;
-    else if (field === 5) keepsValue = reader.readNumber() !== 0;
-    else if (field === 6) keepsLease = reader.readNumber() !== 0;
+    if (field === PutRequest.key) key = toBinaryKey(reader.readBytes());
+    else if (field === PutRequest.value) value = reader.readBytes();
+    else if (field === PutRequest.lease) lease = reader.readUint64();
+    else if (field === PutRequest.prevKv) returnsPreviousValue = reader.readNumber() !== 0;
+    else if (field === PutRequest.ignoreValue) keepsValue = reader.readNumber() !== 0;
+    else if (field === PutRequest.ignoreLease) keepsLease = reader.readNumber() !== 0;
     else reader.skip();
   }
   return { type: 'put', key, value, lease, returnsPreviousValue, keepsValue, keepsLease };
@@ -167,9 +184,9 @@ function decodeDeleteRange(bytes: Uint8Array): DeleteRange {
   const reader = new FieldReader(bytes);
   let [key, end, returnsPreviousValue] = [EMPTY_KEY, EMPTY_KEY, false];
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) key = toBinaryKey(reader.readBytes());
-    else if (field === 2) end = toBinaryKey(reader.readBytes());
-    else if (field === 3) returnsPreviousValue = reader.readNumber() !== 0;
+    if (field === DeleteRangeRequest.key) key = toBinaryKey(reader.readBytes());
+    else if (field === DeleteRangeRequest.rangeEnd) end = toBinaryKey(reader.readBytes());
+    else if (field === DeleteRangeRequest.prevKv) returnsPreviousValue = reader.readNumber() !== 0;
     else reader.skip();
   }
   return { type: 'delete', key, end, returnsPreviousValue };
@@ -179,9 +196,9 @@ function decodeRange(bytes: Uint8Array): Range {
   const reader = new FieldReader(bytes);
   let [key, end, revision] = [EMPTY_KEY, EMPTY_KEY, 0n];
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) key = toBinaryKey(reader.readBytes());
-    else if (field === 2) end = toBinaryKey(reader.readBytes());
-    else if (field === 4) revision = BigInt.asIntN(64, reader.readUint64());
+    if (field === RangeRequest.key) key = toBinaryKey(reader.readBytes());
+    else if (field === RangeRequest.rangeEnd) end = toBinaryKey(reader.readBytes());
+    else if (field === RangeRequest.revision) revision = BigInt.asIntN(64, reader.readUint64());
     else reader.skip();
   }
   return { type: 'range', key, end, revision };
@@ -193,9 +210,9 @@ function decodeTransaction(bytes: Uint8Array): Transaction {
   const success: Operation[] = [];
   const failure: Operation[] = [];
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) compare.push(decodeCompare(reader.readBytes()));
-    else if (field === 2) success.push(...decodeRequestOp(reader.readBytes()));
-    else if (field === 3) failure.push(...decodeRequestOp(reader.readBytes()));
+    if (field === TxnRequest.compare) compare.push(decodeCompare(reader.readBytes()));
+    else if (field === TxnRequest.success) success.push(...decodeRequestOp(reader.readBytes()));
+    else if (field === TxnRequest.failure) failure.push(...decodeRequestOp(reader.readBytes()));
     else reader.skip();
   }
   return { type: 'transaction', compare, success, failure };
@@ -205,17 +222,17 @@ function decodeTransaction(bytes: Uint8Array): Transaction {
 function decodeRequestOp(bytes: Uint8Array): readonly Operation[] {
   const reader = new FieldReader(bytes);
   const field = reader.readFieldNumber();
-  if (field === 1) return [decodeRange(reader.readBytes())];
-  if (field === 2) return [decodePut(reader.readBytes())];
-  if (field === 3) return [decodeDeleteRange(reader.readBytes())];
-  return field === 4 ? [decodeTransaction(reader.readBytes())] : [];
+  if (field === RequestOp.range) return [decodeRange(reader.readBytes())];
+  if (field === RequestOp.put) return [decodePut(reader.readBytes())];
+  if (field === RequestOp.deleteRange) return [decodeDeleteRange(reader.readBytes())];
+  return field === RequestOp.txn ? [decodeTransaction(reader.readBytes())] : [];
 }
 
 const COMPARE_OPERATORS = ['=', '>', '<', '!='] as const;
 const COMPARE_TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 
 /** The field number of the operand for each of `COMPARE_TARGETS`. */
-const COMPARE_VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
+export const COMPARE_VALUE_FIELDS = COMPARE_TARGETS.map((target) => TxnCompare[target]);
 
 /** Decodes an etcdserverpb.Compare. An operand in the wrong field for its target counts as 0 or empty. */
 function decodeCompare(bytes: Uint8Array): Compare {
@@ -229,10 +246,10 @@ function decodeCompare(bytes: Uint8Array): Compare {
   let bytesValue: Uint8Array = EMPTY_BYTES;
   let operandField = 0;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) operatorCode = reader.readNumber();
-    else if (field === 2) targetCode = reader.readNumber();
-    else if (field === 3) key = toBinaryKey(reader.readBytes());
-    else if (field === 64) end = toBinaryKey(reader.readBytes());
+    if (field === TxnCompare.result) operatorCode = reader.readNumber();
+    else if (field === TxnCompare.target) targetCode = reader.readNumber();
+    else if (field === TxnCompare.key) key = toBinaryKey(reader.readBytes());
+    else if (field === TxnCompare.rangeEnd) end = toBinaryKey(reader.readBytes());
     else {
       operandField = field;
       if (reader.isVarint) integerValue = BigInt.asIntN(64, reader.readUint64());

@@ -1,5 +1,14 @@
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
+import {
+  AuthRequest,
+  PutRequest,
+  RaftRequest,
+  RequestOp,
+  TxnCompare,
+  TxnRequest,
+  UserAddRequest,
+} from '../../etcd/format/messages.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
 import { findKubernetesKind } from './kubernetes/describe-object.ts';
@@ -13,46 +22,44 @@ export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry
   return createMaskedEntry(entry, maskedCommand, () => decodeEtcdPayload(ENTRY_NORMAL, maskedCommand));
 }
 
-/** Masks one field of an etcdserverpb.InternalRaftRequest. Field 4 is a put, and field 6 a transaction. */
+/** Masks one field of an etcdserverpb.InternalRaftRequest. */
 function maskRequestField(field: number, request: Uint8Array): Uint8Array {
   switch (field) {
-    case 4:
-      return maskSecretValue(request, { keyField: 1, valueField: 2 });
-    case 6:
+    case RaftRequest.put:
+      return maskSecretValue(request, PutRequest);
+    case RaftRequest.txn:
       return replaceProtoFields(request, maskTransactionField);
-    // A login: name = 1, password = 2, token = 3.
-    case 1012:
-    // A password change: name = 1, password = 2, password hash = 3.
-    case 1103:
-      return replaceProtoFields(request, (innerField, value) => (innerField === 1 ? value : SECRET_MASK));
-    // A new user: name = 1, password = 2, options = 3, password hash = 4.
-    case 1100:
+    case RaftRequest.authenticate:
+    case RaftRequest.userChangePassword:
       return replaceProtoFields(request, (innerField, value) =>
-        innerField === 2 || innerField === 4 ? SECRET_MASK : value,
+        innerField === AuthRequest.name ? value : SECRET_MASK,
+      );
+    case RaftRequest.userAdd:
+      return replaceProtoFields(request, (innerField, value) =>
+        innerField === UserAddRequest.password || innerField === UserAddRequest.hashedPassword ? SECRET_MASK : value,
       );
     default:
       return request;
   }
 }
 
-/** Masks one field of an etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
+/** Masks one field of an etcdserverpb.TxnRequest. */
 function maskTransactionField(field: number, step: Uint8Array): Uint8Array {
-  if (field === 1) return maskSecretValue(step, { keyField: 3, valueField: 7 });
-  // etcdserverpb.RequestOp: put = 2, transaction = 4.
+  if (field === TxnRequest.compare) return maskSecretValue(step, TxnCompare);
   return replaceProtoFields(step, (opField, request) => {
-    if (opField === 2) return maskSecretValue(request, { keyField: 1, valueField: 2 });
-    return opField === 4 ? replaceProtoFields(request, maskTransactionField) : request;
+    if (opField === RequestOp.put) return maskSecretValue(request, PutRequest);
+    return opField === RequestOp.txn ? replaceProtoFields(request, maskTransactionField) : request;
   });
 }
 
 /** Masks the value in a put or a comparison: all of a Kubernetes Secret, and the credentials in another object. */
 function maskSecretValue(
   request: Uint8Array,
-  fieldNumbers: { readonly keyField: number; readonly valueField: number },
+  fieldNumbers: { readonly key: number; readonly value: number },
 ): Uint8Array {
-  const key = ProtoMessage.decode(request)?.getString(fieldNumbers.keyField) ?? '';
+  const key = ProtoMessage.decode(request)?.getString(fieldNumbers.key) ?? '';
   return replaceProtoFields(request, (field, value) => {
-    if (field !== fieldNumbers.valueField) return value;
+    if (field !== fieldNumbers.value) return value;
     return isKubernetesSecret(key, value) ? SECRET_MASK : maskKubernetesObject(value);
   });
 }

@@ -4,6 +4,17 @@ import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.t
 import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
+import {
+  ClusterVersionRequest,
+  ConfChange,
+  HardState,
+  RaftEntry,
+  RaftRequest,
+  V2Request,
+  WalEnvelope,
+  WalMetadata,
+  WalSnapshot,
+} from '../../etcd/format/messages.ts';
 import type { ForeignFile } from '../log-format.ts';
 import {
   CONF_CHANGE_REMOVE_MEMBER,
@@ -21,8 +32,6 @@ const ENTRY_RECORD = 2;
 const STATE_RECORD = 3;
 const CRC_RECORD = 4;
 const SNAPSHOT_RECORD = 5;
-
-const ALARM_FIELD = 10;
 
 interface DecodedRecord {
   readonly type: number;
@@ -71,9 +80,8 @@ export class StartupWalReader {
 
   /** The ID of the member that wrote the log; undefined if the log has no valid beginning. */
   get memberId(): string | undefined {
-    // etcdserverpb.Metadata: member ID = 1.
     const metadata = this.#metadata.length > 0 ? ProtoMessage.decode(this.#metadata) : undefined;
-    return metadata && formatEtcdId(metadata.getUint64(1));
+    return metadata && formatEtcdId(metadata.getUint64(WalMetadata.nodeId));
   }
 
   /** Reads one WAL file. Call it for each file in order. */
@@ -110,9 +118,9 @@ export class StartupWalReader {
     let crc = 0;
     let data = EMPTY_BYTES;
     for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-      if (field === 1) type = reader.readNumber();
-      else if (field === 2) crc = reader.readNumber();
-      else if (field === 3) data = reader.readBytes();
+      if (field === WalEnvelope.type) type = reader.readNumber();
+      else if (field === WalEnvelope.crc) crc = reader.readNumber();
+      else if (field === WalEnvelope.data) data = reader.readBytes();
       else reader.skip();
     }
     const isValid = reader.isValid && (type === CRC_RECORD || crc32c(data, this.#previousCrc) === crc);
@@ -129,10 +137,12 @@ export class StartupWalReader {
     if (type === ENTRY_RECORD) return this.#acceptEntry(data, file);
     const message = ProtoMessage.decode(data);
     if (message === undefined) return 'proto: cannot parse';
-    // raftpb.HardState: commit = 3. walpb.Snapshot: index = 1, term = 2.
-    if (type === STATE_RECORD) this.commitIndex = Number(message.getUint64(3));
+    if (type === STATE_RECORD) this.commitIndex = Number(message.getUint64(HardState.commit));
     else if (type === SNAPSHOT_RECORD)
-      this.snapshots.push({ index: Number(message.getUint64(1)), term: Number(message.getUint64(2)) });
+      this.snapshots.push({
+        index: Number(message.getUint64(WalSnapshot.index)),
+        term: Number(message.getUint64(WalSnapshot.term)),
+      });
     else if (type !== METADATA_RECORD) return `unexpected block type ${type}`;
     else if (this.#metadata.length > 0 && !areBytesEqual(this.#metadata, data))
       return 'wal: conflicting metadata found';
@@ -141,15 +151,14 @@ export class StartupWalReader {
   }
 
   #acceptEntry(data: Uint8Array, file: string): string | undefined {
-    // raftpb.Entry: type = 1, index = 3, data = 4.
     const reader = new FieldReader(data);
     let type = 0;
     let index = 0;
     let content = EMPTY_BYTES;
     for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-      if (field === 1) type = reader.readNumber();
-      else if (field === 3) index = reader.readNumber();
-      else if (field === 4) content = reader.readBytes();
+      if (field === RaftEntry.type) type = reader.readNumber();
+      else if (field === RaftEntry.index) index = reader.readNumber();
+      else if (field === RaftEntry.data) content = reader.readBytes();
       else reader.skip();
     }
     if (!reader.isValid) return 'proto: cannot parse';
@@ -163,7 +172,7 @@ export class StartupWalReader {
     const command = ProtoMessage.decode(content);
     if (type === ENTRY_NORMAL && content.length > 0 && command !== undefined && !hasKnownRequestType(command))
       this.unknownRequestIndex = index;
-    if (command?.has(ALARM_FIELD)) this.alarmRequests.set(index, command.getBytes(ALARM_FIELD).slice());
+    if (command?.has(RaftRequest.alarm)) this.alarmRequests.set(index, command.getBytes(RaftRequest.alarm).slice());
     else this.alarmRequests.delete(index);
     if (command === undefined) this.undecodableIndex = index;
     else if (type !== ENTRY_CONF_CHANGE) this.clusterVersion = findClusterVersion(command) ?? this.clusterVersion;
@@ -172,17 +181,20 @@ export class StartupWalReader {
   }
 
   #acceptMembershipChange(change: ProtoMessage, index: number): void {
-    // raftpb.ConfChange: type = 2, member ID = 3.
-    const id = formatEtcdId(change.getUint64(3));
+    const id = formatEtcdId(change.getUint64(ConfChange.nodeId));
     this.changedMemberIds.add(id);
-    if (change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && id === this.memberId) this.selfRemovalIndex = index;
+    if (change.getUint64(ConfChange.type) === CONF_CHANGE_REMOVE_MEMBER && id === this.memberId)
+      this.selfRemovalIndex = index;
   }
 }
 
-/** Since 3.6, request 1300 sets the version. Before, a v2 request does (path = 3, value = 4). */
+/** Since 3.6, a request of its own sets the version. Before, a v2 request does. */
 function findClusterVersion(request: ProtoMessage): string | undefined {
-  if (request.has(1300)) return request.getMessage(1300)?.getString(1);
-  return request.has(3) && request.getString(3) === '/0/version' ? request.getString(4) : undefined;
+  if (request.has(RaftRequest.clusterVersionSet))
+    return request.getMessage(RaftRequest.clusterVersionSet)?.getString(ClusterVersionRequest.version);
+  return request.has(V2Request.path) && request.getString(V2Request.path) === '/0/version'
+    ? request.getString(V2Request.value)
+    : undefined;
 }
 
 /** Returns etcd's last index after it loads a snapshot and the WAL files from `startFile` on. Undefined at a gap. */

@@ -2,6 +2,7 @@
 
 import { getUint32 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+import { WalEnvelope } from '../../etcd/format/messages.ts';
 
 /**
  * The size of the length field that starts a WAL record. Records are little-endian and aligned to 8 bytes
@@ -51,7 +52,7 @@ export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead 
   reader.readFieldNumber();
   const crc = reader.readNumber();
   const shouldHaveData = type !== 'crc';
-  const dataBytes = shouldHaveData && reader.readFieldNumber() === 3 ? reader.readLength() : 0;
+  const dataBytes = shouldHaveData && reader.readFieldNumber() === WalEnvelope.data ? reader.readLength() : 0;
   const isInvalid = type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === shouldHaveData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
   const dataOffset = reader.offset - offset;

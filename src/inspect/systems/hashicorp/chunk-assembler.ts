@@ -1,5 +1,6 @@
 import { concatBytes } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { ChunkInfo } from '../../hashicorp/messages.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
 import { ForeignDetails } from '../foreign-entry.ts';
 import { decodeHashicorpPayload } from './describe-entry.ts';
@@ -14,7 +15,7 @@ export interface RecordInfo {
 }
 
 /** ChunkInfo of hashicorp/go-raftchunking, from an entry's extensions. `chunkNumber` starts at 0. */
-interface ChunkInfo {
+interface Chunk {
   readonly commandId: bigint;
   readonly chunkNumber: number;
   readonly chunkCount: number;
@@ -44,7 +45,7 @@ export class ChunkAssembler {
   }
 
   /** Buffers a chunk. Returns the complete command if this was its last missing chunk. */
-  #addChunk({ commandId, chunkNumber, chunkCount }: ChunkInfo, { term, data }: HashicorpEntry): Uint8Array | undefined {
+  #addChunk({ commandId, chunkNumber, chunkCount }: Chunk, { term, data }: HashicorpEntry): Uint8Array | undefined {
     if (term !== this.#term || this.#bufferedBytes > BUFFERED_BYTES_MAX) {
       this.#chunksByCommandId.clear();
       this.#bufferedBytes = 0;
@@ -62,19 +63,19 @@ export class ChunkAssembler {
   }
 }
 
-/** Undefined if the entry is not a chunk. Protobuf fields: command ID = 1, number = 2, count = 3, extensions = 4. */
-function decodeChunkInfo({ extensions }: HashicorpEntry): ChunkInfo | undefined {
+/** Undefined if the entry is not a chunk. */
+function decodeChunkInfo({ extensions }: HashicorpEntry): Chunk | undefined {
   const info = extensions.length === 0 ? undefined : ProtoMessage.decode(extensions);
-  if (info === undefined || info.fieldNumbers.some((field) => field > 4)) return undefined;
+  if (info === undefined || info.fieldNumbers.some((field) => field > ChunkInfo.nextExtensions)) return undefined;
   const chunk = {
-    commandId: info.getUint64(1),
-    chunkNumber: Number(info.getUint64(2)),
-    chunkCount: Number(info.getUint64(3)),
+    commandId: info.getUint64(ChunkInfo.commandId),
+    chunkNumber: Number(info.getUint64(ChunkInfo.chunkNumber)),
+    chunkCount: Number(info.getUint64(ChunkInfo.chunkCount)),
   };
   return chunk.chunkNumber < chunk.chunkCount ? chunk : undefined;
 }
 
-function createChunkPayload({ timeMs }: HashicorpEntry, { chunkNumber, chunkCount }: ChunkInfo): ForeignPayload {
+function createChunkPayload({ timeMs }: HashicorpEntry, { chunkNumber, chunkCount }: Chunk): ForeignPayload {
   const description = `part ${chunkNumber + 1} of ${chunkCount} of a command`;
   return { kind: 'foreign', shownKind: 'command', description, changes: [], completeCommand: null, timeMs };
 }

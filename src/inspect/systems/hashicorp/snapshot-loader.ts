@@ -6,6 +6,7 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { StorageEntry } from '../../hashicorp/messages.ts';
 import { addToBoundedTally } from '../../report/tally.ts';
 import type { ForeignReplay } from '../foreign-replay.ts';
 import { MESSAGE_NAMES as CONSUL_MESSAGE_NAMES } from './consul/describe-command.ts';
@@ -17,8 +18,8 @@ import { HashicorpReplay } from './program-replay.ts';
 /** A decoded row, or the number of bytes needed to decode it. If that many are already there, the row is damaged. */
 type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } | number;
 
-/** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
-const VAULT_KEY_TAG = 0x0a;
+/** The Protocol Buffers tag of the key in a Vault row: its field number, and the wire type of bytes. */
+const VAULT_KEY_TAG = StorageEntry.key * 8 + 2;
 
 /** The types of the rows in Nomad's snapshots, numbered from 0 and named as by `nomad operator snapshot inspect`. */
 const NOMAD_ROW_TYPES: Readonly<Record<number, string>> = {
@@ -122,13 +123,12 @@ export class SnapshotLoader {
     if (length > bytes.length) return length;
     const row = ProtoMessage.decode(bytes.subarray(varintLength, length));
     if (row === undefined) return 0;
-    // In a Vault row, field 1 is the key and field 2 the value.
-    const key = row.getString(1);
+    const key = row.getString(StorageEntry.key);
     const apply = () => {
       // `vault operator raft snapshot inspect` also groups by the first two segments.
       addToBoundedTally(this.#replay.snapshotRows, key.split('/', 2).join('/'), messageLength);
       // A row has no modify index, so pass 0.
-      this.#replay.keyReplay.restore(key, row.getBytes(2), 0n);
+      this.#replay.keyReplay.restore(key, row.getBytes(StorageEntry.value), 0n);
     };
     return { length, apply };
   }

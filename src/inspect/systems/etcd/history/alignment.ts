@@ -1,6 +1,7 @@
 // Finds which entry of etcd's log made which revision of a database. Neither file says so, but both have the keys and
 // values. One such pair is enough: from there, a replay knows the exact state.
 
+import { RaftRequest } from '../../../etcd/format/messages.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import {
   changesAlarms,
@@ -8,7 +9,6 @@ import {
   decodeEtcdRequest,
   isKeyInRange,
   type KeyRange,
-  LEASE_REVOKE_FIELD,
   listSteps,
   type Operation,
   type OtherRequest,
@@ -162,7 +162,7 @@ function listPossibleWrites(index: bigint, request: Operation | OtherRequest): P
     step.type === 'put' ? hashPut(step.key, step.keepsValue ? undefined : step.value) : [],
   );
   const deletedRanges = steps.filter((step) => step.type === 'delete');
-  const revokesLease = request.type === 'other' && request.field === LEASE_REVOKE_FIELD;
+  const revokesLease = request.type === 'other' && request.field === RaftRequest.leaseRevoke;
   const isPlainPut = request.type === 'put' && request.lease === 0n && !request.keepsValue && !request.keepsLease;
   const canWrite = putHashes.length > 0 || deletedRanges.length > 0 || revokesLease;
   return canWrite ? { index, putHashes, deletedRanges, revokesLease, isPlainPut } : undefined;

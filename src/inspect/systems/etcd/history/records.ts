@@ -6,6 +6,7 @@ import { type BucketVisitor, readBucket, readBuckets } from '../../../../logfmt/
 import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { KeyValue } from '../../../etcd/format/messages.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import { parseMemberAttributes } from '../describe-entry.ts';
 import type { StoredKey } from '../replay/key-store.ts';
@@ -73,12 +74,12 @@ export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offs
   const stored = { value: EMPTY_BYTES, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
   let key = EMPTY_KEY;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) key = toBinaryKey(reader.readBytes());
-    else if (field === 2) stored.createRevision = reader.readNumber();
-    else if (field === 3) stored.modRevision = reader.readNumber();
-    else if (field === 4) stored.version = reader.readNumber();
-    else if (field === 5) stored.value = reader.readBytes();
-    else if (field === 6) stored.lease = reader.readUint64();
+    if (field === KeyValue.key) key = toBinaryKey(reader.readBytes());
+    else if (field === KeyValue.createRevision) stored.createRevision = reader.readNumber();
+    else if (field === KeyValue.modRevision) stored.modRevision = reader.readNumber();
+    else if (field === KeyValue.version) stored.version = reader.readNumber();
+    else if (field === KeyValue.value) stored.value = reader.readBytes();
+    else if (field === KeyValue.lease) stored.lease = reader.readUint64();
     else reader.skip();
   }
   const [revision, bytes] = [decodeUint64BE(revisionKey), revisionKey.length + keyValue.length];

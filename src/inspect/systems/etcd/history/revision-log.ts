@@ -5,8 +5,16 @@ import { concatBytes } from '../../../../lib/bytes.ts';
 import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
-import { encodeProtoField } from '../../../../logfmt/replace-fields.ts';
+import { encodeProtoField, encodeProtoMessage } from '../../../../logfmt/replace-fields.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import {
+  DeleteRangeRequest,
+  KeyValue,
+  PutRequest,
+  RaftRequest,
+  RequestOp,
+  TxnRequest,
+} from '../../../etcd/format/messages.ts';
 import { ForeignDetails, type LogEntry } from '../../foreign-entry.ts';
 import type { ForeignFormat, ForeignLogVisitor, ForeignReader } from '../../log-format.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from '../describe-entry.ts';
@@ -71,22 +79,27 @@ class RevisionReader implements ForeignReader {
 function toRevisionEntry(records: readonly KeyRecord[]): LogEntry | undefined {
   const last = records.at(-1);
   if (last === undefined) return undefined;
-  // In etcdserverpb.InternalRaftRequest: put = 4, delete = 5, transaction = 6. In RequestOp: put = 2, delete = 3.
   const encodeStep = (record: KeyRecord) =>
-    encodeProtoField(2, encodeProtoField(record.stored ? 2 : 3, encodeRequest(record)));
+    encodeProtoField(
+      TxnRequest.success,
+      encodeProtoField(record.stored ? RequestOp.put : RequestOp.deleteRange, encodeRequest(record)),
+    );
   const command =
     records.length === 1
-      ? encodeProtoField(last.stored ? 4 : 5, encodeRequest(last))
-      : encodeProtoField(6, concatBytes(records.map(encodeStep)));
+      ? encodeProtoField(last.stored ? RaftRequest.put : RaftRequest.deleteRange, encodeRequest(last))
+      : encodeProtoField(RaftRequest.txn, concatBytes(records.map(encodeStep)));
   const earlierOffsets = records.slice(0, -1).map(({ offset }) => offset);
   const foreign = new ForeignDetails(() => decodeEtcdPayload(ENTRY_NORMAL, command), last.bytes, { earlierOffsets });
   return { offset: last.offset, index: BigInt(last.revision), term: 0n, command, foreign };
 }
 
-/** Encodes a PutRequest (key = 1, value = 2, lease = 3) or a DeleteRangeRequest. */
 function encodeRequest({ key, stored }: KeyRecord): Uint8Array {
-  const fields = [toKeyBytes(key), ...(stored ? [stored.value] : []), ...(stored?.lease ? [stored.lease] : [])];
-  return concatBytes(fields.map((value, i) => encodeProtoField(i + 1, value)));
+  if (stored === undefined) return encodeProtoMessage(DeleteRangeRequest, { key: toKeyBytes(key) });
+  return encodeProtoMessage(PutRequest, {
+    key: toKeyBytes(key),
+    value: stored.value,
+    lease: stored.lease || undefined,
+  });
 }
 
 function decodeRecordAt(bytes: Uint8Array, offset: number): KeyRecord {
@@ -105,7 +118,7 @@ function measureRecord(bytes: Uint8Array): number {
     const end = reader.offset;
     if (end >= bytes.length) return end + 1;
     const field = bytes[end] === 0 ? 0 : reader.readFieldNumber();
-    if (field <= previousField || field > 6) return end;
+    if (field <= previousField || field > KeyValue.lease) return end;
     reader.skip();
     // The field is cut off, so ask for more.
     if (!reader.isValid) return 2 * bytes.length;

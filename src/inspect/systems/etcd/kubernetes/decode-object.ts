@@ -1,13 +1,22 @@
-// Decodes the value of an etcd key into the object that `kubectl get -o json` shows. Numbers passed to `getMessage`,
-// `getString` and the like are protobuf field numbers.
+// Decodes the value of an etcd key into the object that `kubectl get -o json` shows.
 
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { isRecord, type JsonObject } from '../../../../lib/json.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import {
+  Envelope,
+  IntOrString,
+  MapEntry,
+  Quantity,
+  RawExtension,
+  StringList,
+  Timestamp,
+  TypeMeta,
+} from '../../../etcd/kubernetes/messages.ts';
 import { narrowInteger, parseShallowJson } from './exact-json.ts';
 import { type Field, getFields } from './field-table.ts';
 
-/** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
+/** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows. */
 export const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
 
 /** The first byte of an object that is stored as JSON, such as a custom resource. */
@@ -57,9 +66,11 @@ export function decodeStoredObject(value: Uint8Array, isWanted = (_name: string)
 export function decodeEnvelope(value: Uint8Array): { apiVersion: string; kind: string; body: Uint8Array } | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
-  const type = envelope.readFieldNumber() === 1 ? ProtoMessage.decode(envelope.readBytes()) : undefined;
-  const body = envelope.readFieldNumber() === 2 ? envelope.readBytes() : EMPTY_BYTES;
-  return type && envelope.isValid ? { apiVersion: type.getString(1), kind: type.getString(2), body } : undefined;
+  const type = envelope.readFieldNumber() === Envelope.typeMeta ? ProtoMessage.decode(envelope.readBytes()) : undefined;
+  const body = envelope.readFieldNumber() === Envelope.raw ? envelope.readBytes() : EMPTY_BYTES;
+  return type && envelope.isValid
+    ? { apiVersion: type.getString(TypeMeta.apiVersion), kind: type.getString(TypeMeta.kind), body }
+    : undefined;
 }
 
 /** Follows the rules of Go's encoding/json. No struct in the table contains itself, so the recursion is bounded. */
@@ -102,11 +113,11 @@ class StructDecoder {
     return shape === 'plain' && isOmittedIfEmpty ? items.at(-1) || undefined : items.at(-1);
   }
 
-  /** Decodes an entry of a map: key = 1, value = 2. */
+  /** Decodes an entry of a map. */
   #decodeEntry(value: WireValue, type: string, prefix: string): [string, unknown] | undefined {
     const entry = typeof value === 'bigint' ? undefined : ProtoMessage.decode(value);
-    const key = entry?.getString(1) ?? '';
-    const json = entry && this.#decode(entry.getValues(2).at(-1) ?? EMPTY_BYTES, type, `${prefix}${key}.`);
+    const key = entry?.getString(MapEntry.key) ?? '';
+    const json = entry && this.#decode(entry.getValues(MapEntry.value).at(-1) ?? EMPTY_BYTES, type, `${prefix}${key}.`);
     return json === undefined ? undefined : [key, json];
   }
 
@@ -117,7 +128,8 @@ class StructDecoder {
     if (type === 'string') return decodeUtf8(value);
     if (type === 'bytes') return Buffer.from(value).toString('base64');
     const message = ProtoMessage.decode(value);
-    this.isMalformed ||= message === undefined || (type === 'json' && isDamagedJson(message.getBytes(1)));
+    this.isMalformed ||=
+      message === undefined || (type === 'json' && isDamagedJson(message.getBytes(RawExtension.raw)));
     if (message === undefined) return undefined;
     return type.includes('.') ? this.decodeStruct(message, type, prefix) : BUILT_IN_DECODERS[type]?.(message);
   }
@@ -126,11 +138,15 @@ class StructDecoder {
 /** Decodes the messages that have a JSON form of their own. */
 const BUILT_IN_DECODERS: Readonly<Record<string, (message: ProtoMessage) => unknown>> = {
   time: (time) => formatTime(time, ''),
-  microTime: (time) => formatTime(time, `.${String(time.getUint64(2) / 1000n).padStart(6, '0')}`),
-  quantity: (quantity) => quantity.getString(1),
-  intOrString: (either) => (either.getUint64(1) === 0n ? toInteger(either.getUint64(2)) : either.getString(3)),
-  json: (raw) => (raw.getBytes(1).length === 0 ? null : parseShallowJson(raw.getString(1))),
-  strings: (list) => list.getStrings(1),
+  microTime: (time) => formatTime(time, `.${String(time.getUint64(Timestamp.nanos) / 1000n).padStart(6, '0')}`),
+  quantity: (quantity) => quantity.getString(Quantity.text),
+  intOrString: (either) =>
+    either.getUint64(IntOrString.type) === 0n
+      ? toInteger(either.getUint64(IntOrString.intValue))
+      : either.getString(IntOrString.stringValue),
+  json: (raw) =>
+    raw.getBytes(RawExtension.raw).length === 0 ? null : parseShallowJson(raw.getString(RawExtension.raw)),
+  strings: (list) => list.getStrings(StringList.items),
 };
 
 /** Whether the bytes begin like a JSON object, but are not one. */
@@ -147,15 +163,15 @@ function toInteger(varint: bigint): number | bigint {
 }
 
 function formatTime(time: ProtoMessage, fraction: string): string | null | undefined {
-  if (!time.has(1)) return null;
-  const seconds = Number(toInteger(time.getUint64(1)));
+  if (!time.has(Timestamp.seconds)) return null;
+  const seconds = Number(toInteger(time.getUint64(Timestamp.seconds)));
   if (Math.abs(seconds) > EPOCH_SECONDS_MAX) return undefined;
   return new Date(seconds * 1000).toISOString().replace('.000', fraction);
 }
 
-/** Decodes a meta/v1.Time (seconds = 1, nanoseconds = 2) to epoch milliseconds; undefined if unset or too large. */
+/** Decodes a meta/v1.Time to epoch milliseconds; undefined if unset or too large. */
 export function decodeKubernetesTimeMs(time: ProtoMessage | undefined): number | undefined {
-  const seconds = Number(time?.getUint64(1) ?? 0n);
+  const seconds = Number(time?.getUint64(Timestamp.seconds) ?? 0n);
   if (time === undefined || seconds === 0 || seconds > EPOCH_SECONDS_MAX) return undefined;
-  return seconds * 1000 + Math.floor(Number(time.getUint64(2)) / 1_000_000);
+  return seconds * 1000 + Math.floor(Number(time.getUint64(Timestamp.nanos)) / 1_000_000);
 }

@@ -4,6 +4,7 @@ import { decodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts'
 import { findOwnValue, isObjectOrArray, isRecord, type JsonObject } from '../../../../lib/json.ts';
 import { pluralize } from '../../../../lib/text/pluralize.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { AnyObject, CoreEvent, EventSeries, LeaseSpec } from '../../../etcd/kubernetes/messages.ts';
 import {
   CBOR_PREFIX,
   decodeEnvelope,
@@ -167,15 +168,15 @@ export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined
   return object && extractTime(object);
 }
 
-/** Reads the write time by protobuf field numbers, because this runs for every entry of a log. */
+/** Reads the write time without decoding the whole object, because this runs for every entry of a log. */
 const TIME_EXTRACTORS: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
-  // `spec.renewTime`: nodes renew every 10 s.
-  Lease: (lease) => decodeKubernetesTimeMs(lease.getMessage(2)?.getMessage(4)),
-  // `series.lastObservedTime`, `lastTimestamp` or `eventTime`. An event of events.k8s.io has no `lastTimestamp`.
+  // Nodes renew every 10 s.
+  Lease: (lease) => decodeKubernetesTimeMs(lease.getMessage(AnyObject.spec)?.getMessage(LeaseSpec.renewTime)),
+  // An event of events.k8s.io has no `lastTimestamp`.
   Event: (event) =>
-    decodeKubernetesTimeMs(event.getMessage(11)?.getMessage(2)) ??
-    decodeKubernetesTimeMs(event.getMessage(7)) ??
-    decodeKubernetesTimeMs(event.getMessage(10)),
+    decodeKubernetesTimeMs(event.getMessage(CoreEvent.series)?.getMessage(EventSeries.lastObservedTime)) ??
+    decodeKubernetesTimeMs(event.getMessage(CoreEvent.lastTimestamp)) ??
+    decodeKubernetesTimeMs(event.getMessage(CoreEvent.eventTime)),
 };
 
 export function findKubernetesKind(value: Uint8Array): unknown {

@@ -5,6 +5,7 @@
 import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../../../lib/json.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
+import { AnyObject, LeaseSpec, ManagedFields, ObjectMeta, Timestamp } from '../../../etcd/kubernetes/messages.ts';
 import { decodeEnvelope, OPEN_BRACE } from './decode-object.ts';
 
 /** An entry of `managedFields`. All times in this file are Unix seconds, and 0 if they are missing. */
@@ -67,7 +68,7 @@ export function decodeObjectMetadata(value: Uint8Array): ObjectMetadata | undefi
   const envelope = decodeEnvelope(value);
   if (envelope === undefined) return undefined;
   const object = new FieldReader(envelope.body);
-  return object.readFieldNumber() === 1 ? readProtobufMetadata(object, envelope.kind) : undefined;
+  return object.readFieldNumber() === AnyObject.metadata ? readProtobufMetadata(object, envelope.kind) : undefined;
 }
 
 function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata {
@@ -75,20 +76,20 @@ function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata
   const bytes = object.readBytes();
   const metadata = new FieldReader(bytes);
   let isNodeLease = false;
-  // meta/v1.ObjectMeta. Its deletionTimestamp (9) is the end of the grace period (10).
+  // The deletionTimestamp is the end of the grace period.
   for (let field = metadata.readFieldNumber(); field !== 0; field = metadata.readFieldNumber()) {
-    if (field === 3 && kind === 'Lease') isNodeLease = decodeUtf8(metadata.readBytes()) === 'kube-node-lease';
-    else if (field === 5) result.uid = decodeUtf8(metadata.readBytes());
-    else if (field === 7) result.generation = metadata.readNumber();
-    else if (field === 8) result.createdAt = readSeconds(metadata.readMessage());
-    else if (field === 9) result.deletedAt = readSeconds(metadata.readMessage());
-    else if (field === 10) result.deletedAt -= metadata.readNumber();
-    else if (field === 17) result.entries.push(readManagerEntry(metadata.readMessage()));
+    if (field === ObjectMeta.namespace && kind === 'Lease')
+      isNodeLease = decodeUtf8(metadata.readBytes()) === 'kube-node-lease';
+    else if (field === ObjectMeta.uid) result.uid = decodeUtf8(metadata.readBytes());
+    else if (field === ObjectMeta.generation) result.generation = metadata.readNumber();
+    else if (field === ObjectMeta.creationTimestamp) result.createdAt = readSeconds(metadata.readMessage());
+    else if (field === ObjectMeta.deletionTimestamp) result.deletedAt = readSeconds(metadata.readMessage());
+    else if (field === ObjectMeta.deletionGracePeriodSeconds) result.deletedAt -= metadata.readNumber();
+    else if (field === ObjectMeta.managedFields) result.entries.push(readManagerEntry(metadata.readMessage()));
     else metadata.skip();
   }
-  // Lease: spec = 2. LeaseSpec: holderIdentity = 1.
-  const spec = isNodeLease && object.readFieldNumber() === 2 ? object.readMessage() : undefined;
-  if (spec?.readFieldNumber() === 1) result.node = decodeUtf8(spec.readBytes());
+  const spec = isNodeLease && object.readFieldNumber() === AnyObject.spec ? object.readMessage() : undefined;
+  if (spec?.readFieldNumber() === LeaseSpec.holderIdentity) result.node = decodeUtf8(spec.readBytes());
   if (kind !== 'ConfigMap' && kind !== 'Secret') return result;
   let keyCount = 0;
   for (; object.readFieldNumber() !== 0; object.skip()) keyCount++;
@@ -96,21 +97,25 @@ function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata
   return result;
 }
 
-/** Reads a meta/v1.ManagedFieldsEntry: manager = 1, operation = 2, apiVersion = 3, time = 4, fields = 7, subresource = 8. */
 function readManagerEntry(reader: FieldReader): ManagerEntry {
   const entry = { manager: '', scope: '', time: 0, fieldsBytes: 0 };
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 1) entry.manager = decodeUtf8(reader.readBytes());
-    else if (field === 2 || field === 3 || field === 8) entry.scope += decodeUtf8(reader.readBytes());
-    else if (field === 4) entry.time = readSeconds(reader.readMessage());
-    else if (field === 7) entry.fieldsBytes = reader.readBytes().length;
+    if (field === ManagedFields.manager) entry.manager = decodeUtf8(reader.readBytes());
+    else if (
+      field === ManagedFields.operation ||
+      field === ManagedFields.apiVersion ||
+      field === ManagedFields.subresource
+    )
+      entry.scope += decodeUtf8(reader.readBytes());
+    else if (field === ManagedFields.time) entry.time = readSeconds(reader.readMessage());
+    else if (field === ManagedFields.fieldsV1) entry.fieldsBytes = reader.readBytes().length;
     else reader.skip();
   }
   return entry;
 }
 
 function readSeconds(time: FieldReader): number {
-  return time.readFieldNumber() === 1 ? time.readNumber() : 0;
+  return time.readFieldNumber() === Timestamp.seconds ? time.readNumber() : 0;
 }
 
 /** Parses a time of Kubernetes, which is always in UTC. */

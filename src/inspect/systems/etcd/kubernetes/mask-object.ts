@@ -5,6 +5,7 @@ import { concatBytes, decodeUtf8, encodeUtf8, startsWith } from '../../../../lib
 import { isObjectOrArray } from '../../../../lib/json.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../../logfmt/replace-fields.ts';
+import { Envelope, MapEntry } from '../../../etcd/kubernetes/messages.ts';
 import { SECRET_MASK } from '../../foreign-entry.ts';
 import { isSecretValue, toUserChosenName } from '../../hashicorp/secret-values.ts';
 import { CBOR_PREFIX, decodeEnvelope, decodeStoredObject, PROTOBUF_PREFIX } from './decode-object.ts';
@@ -31,7 +32,10 @@ export function maskKubernetesObject(value: Uint8Array): Uint8Array {
   const body = maskStruct(envelope.body, `${envelope.apiVersion}.${envelope.kind}`);
   if (body === envelope.body) return value;
   const fields = value.subarray(PROTOBUF_PREFIX.length);
-  return concatBytes([PROTOBUF_PREFIX, replaceProtoFields(fields, (number, bytes) => (number === 2 ? body : bytes))]);
+  return concatBytes([
+    PROTOBUF_PREFIX,
+    replaceProtoFields(fields, (number, bytes) => (number === Envelope.raw ? body : bytes)),
+  ]);
 }
 
 function isCredential(value: Uint8Array, name: string): boolean {
@@ -67,10 +71,12 @@ function findOption(argument: unknown): string {
   return typeof argument === 'string' && /^-[\w.-]+$/.test(argument) ? argument : '';
 }
 
-/** Masks the value (2) of a map's entry, which its key (1) names. */
+/** Masks the value of a map's entry, which its key names. */
 function maskMapEntry(entry: Uint8Array, mapName: string): Uint8Array {
-  const key = ProtoMessage.decode(entry)?.getString(1) ?? '';
-  return replaceProtoFields(entry, (number, value) => (number === 2 ? maskText(value, key, mapName) : value));
+  const key = ProtoMessage.decode(entry)?.getString(MapEntry.key) ?? '';
+  return replaceProtoFields(entry, (number, value) =>
+    number === MapEntry.value ? maskText(value, key, mapName) : value,
+  );
 }
 
 function maskText(text: Uint8Array, name: string, parentName: string): Uint8Array {

@@ -9,6 +9,7 @@ import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { padLikeMmap, readAhead } from '../../../../logfmt/read-ahead.ts';
 import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { AlarmMember } from '../../../etcd/format/messages.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
 import { formatEtcdId, parseMemberAttributes } from '../describe-entry.ts';
@@ -147,9 +148,10 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
       if (name === 'meta' || name === 'cluster') metaBucketValues.set(decodeUtf8(key), value);
       if (name === 'members') members.push(decodeStoredMember(key, value));
       if (name === 'members_removed') removedMemberIds.push(decodeUtf8(key));
-      // An alarm is stored in the key (etcdserverpb.AlarmMember: member = 1, type = 2).
+      // An alarm is stored in the key.
       const alarm = name === 'alarm' ? ProtoMessage.decode(key) : undefined;
-      if (alarm !== undefined) alarms.push(createAlarm(alarm.getUint64(1), alarm.getUint64(2)));
+      if (alarm !== undefined)
+        alarms.push(createAlarm(alarm.getUint64(AlarmMember.memberId), alarm.getUint64(AlarmMember.alarm)));
       const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
       return isValid ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });

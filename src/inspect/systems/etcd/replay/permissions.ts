@@ -1,5 +1,15 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
+  AuthPermission,
+  AuthRequest,
+  AuthRole,
+  AuthUser,
+  GrantPermissionRequest,
+  RaftRequest,
+  RevokePermissionRequest,
+  UserRoleRequest,
+} from '../../../etcd/format/messages.ts';
+import {
   type BinaryKey,
   EMPTY_KEY,
   isKeyInRange,
@@ -45,11 +55,11 @@ export class AuthStore {
   readonly #permissionsByRole = new Map<string, readonly Permission[]>();
   readonly #rolesByUser = new Map<string, ReadonlySet<string>>();
 
-  /** Applies a user or role request. `field` is its number in InternalRaftRequest; 1000 enables authentication. */
+  /** Applies a user or role request. `field` is its number in InternalRaftRequest. */
   applyAuthRequest(field: number, data: Uint8Array, header: RequestHeader): void {
     const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
-    if (field === 1000) this.#isAuthEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
+    if (field === RaftRequest.authEnable) this.#isAuthEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
     else if (this.#applyAuthChange(field, request)) this.#authRevision++;
   }
 
@@ -71,13 +81,18 @@ export class AuthStore {
   /** Restores a user from an encoded authpb.User. */
   restoreUser(value: Uint8Array): void {
     const user = ProtoMessage.decode(value);
-    if (user !== undefined) this.#rolesByUser.set(user.getString(1), new Set(user.getStrings(3)));
+    if (user !== undefined)
+      this.#rolesByUser.set(user.getString(AuthUser.name), new Set(user.getStrings(AuthUser.roles)));
   }
 
   /** Restores a role from an encoded authpb.Role. */
   restoreRole(value: Uint8Array): void {
     const role = ProtoMessage.decode(value);
-    if (role !== undefined) this.#permissionsByRole.set(role.getString(1), role.getMessages(2).map(decodePermission));
+    if (role !== undefined)
+      this.#permissionsByRole.set(
+        role.getString(AuthRole.name),
+        role.getMessages(AuthRole.permissions).map(decodePermission),
+      );
   }
 
   /** Returns why an operation is refused, such as `the client did not log in`, or undefined if it is permitted. */
@@ -109,35 +124,34 @@ export class AuthStore {
     return !this.#isAuthEnabled || this.#rolesByUser.get(user)?.has(ROOT) === true;
   }
 
-  /**
-   * Applies an auth request and returns whether it changed anything. `field` is its number in InternalRaftRequest:
-   * 1011 disables authentication; 1100 adds a user, 1101 deletes one, 1103 changes a password, 1104 grants a role,
-   * 1105 revokes one; 1200 adds a role, 1201 deletes one, 1203 grants a permission, 1204 revokes one.
-   */
+  /** Applies an auth request and returns whether it changed anything. */
   #applyAuthChange(field: number, request: ProtoMessage): boolean {
-    const userOrRoleName = request.getString(1);
-    const role = request.getString(2);
+    const userOrRoleName = request.getString(AuthRequest.name);
+    const role = request.getString(UserRoleRequest.role);
     const currentRoles = this.#rolesByUser.get(userOrRoleName);
     const permissions = this.#permissionsByRole.get(userOrRoleName);
     // etcd refuses to remove root access, because nobody could administer the cluster afterwards.
     const removesRootAccess =
-      userOrRoleName === ROOT && (field === 1101 || field === 1201 || (field === 1105 && role === ROOT));
+      userOrRoleName === ROOT &&
+      (field === RaftRequest.userDelete ||
+        field === RaftRequest.roleDelete ||
+        (field === RaftRequest.userRevokeRole && role === ROOT));
     if (this.#isAuthEnabled && removesRootAccess) return false;
     switch (field) {
-      case 1011: {
+      case RaftRequest.authDisable: {
         const wasEnabled = this.#isAuthEnabled;
         this.#isAuthEnabled = false;
         return wasEnabled;
       }
-      case 1100:
+      case RaftRequest.userAdd:
         if (currentRoles !== undefined || userOrRoleName === '') return false;
         this.#rolesByUser.set(userOrRoleName, new Set());
         return true;
-      case 1101:
+      case RaftRequest.userDelete:
         return this.#rolesByUser.delete(userOrRoleName);
-      case 1103:
+      case RaftRequest.userChangePassword:
         return currentRoles !== undefined;
-      case 1104:
+      case RaftRequest.userGrantRole:
         if (
           currentRoles === undefined ||
           currentRoles.has(role) ||
@@ -146,20 +160,20 @@ export class AuthStore {
           return false;
         this.#rolesByUser.set(userOrRoleName, new Set([...currentRoles, role]));
         return true;
-      case 1105:
+      case RaftRequest.userRevokeRole:
         if (currentRoles?.has(role) !== true) return false;
         this.#rolesByUser.set(userOrRoleName, new Set([...currentRoles].filter((each) => each !== role)));
         return true;
-      case 1200:
+      case RaftRequest.roleAdd:
         if (permissions !== undefined || userOrRoleName === '') return false;
         this.#permissionsByRole.set(userOrRoleName, []);
         return true;
-      case 1201:
+      case RaftRequest.roleDelete:
         for (const [user, userRoles] of this.#rolesByUser)
           this.#rolesByUser.set(user, new Set([...userRoles].filter((each) => each !== userOrRoleName)));
         return this.#permissionsByRole.delete(userOrRoleName);
-      case 1203: {
-        const granted = request.getMessage(2);
+      case RaftRequest.roleGrantPermission: {
+        const granted = request.getMessage(GrantPermissionRequest.permission);
         if (permissions === undefined || granted === undefined) return false;
         const permission = decodePermission(granted);
         const { key, end } = permission;
@@ -175,8 +189,11 @@ export class AuthStore {
         );
         return true;
       }
-      case 1204: {
-        const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
+      case RaftRequest.roleRevokePermission: {
+        const revoked = {
+          key: toBinaryKey(request.getBytes(RevokePermissionRequest.key)),
+          end: toBinaryKey(request.getBytes(RevokePermissionRequest.rangeEnd)),
+        };
         const otherPermissions = permissions?.filter((each) => !isSameRange(each, revoked)) ?? [];
         if (permissions === undefined || otherPermissions.length === permissions.length) return false;
         this.#permissionsByRole.set(userOrRoleName, otherPermissions);
@@ -190,8 +207,12 @@ export class AuthStore {
 
 /** Decodes an authpb.Permission. */
 function decodePermission(message: ProtoMessage): Permission {
-  const access = ACCESS_BY_PERMISSION_TYPE[Number(message.getUint64(1))] ?? [];
-  return { key: toBinaryKey(message.getBytes(2)), end: toBinaryKey(message.getBytes(3)), access };
+  const access = ACCESS_BY_PERMISSION_TYPE[Number(message.getUint64(AuthPermission.type))] ?? [];
+  return {
+    key: toBinaryKey(message.getBytes(AuthPermission.key)),
+    end: toBinaryKey(message.getBytes(AuthPermission.rangeEnd)),
+    access,
+  };
 }
 
 function isSameRange(a: KeyRange, b: KeyRange): boolean {

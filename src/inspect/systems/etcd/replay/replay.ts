@@ -1,17 +1,12 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
-  ALARM_FIELD,
-  type BinaryKey,
-  COMPACTION_FIELD,
-  type EtcdRequest,
-  LEASE_GRANT_FIELD,
-  LEASE_REVOKE_FIELD,
-  type Operation,
-  type OtherRequest,
-  type Put,
-  type RequestHeader,
-  type Transaction,
-} from '../request.ts';
+  AlarmRequest,
+  CompactionRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  RaftRequest,
+} from '../../../etcd/format/messages.ts';
+import type { BinaryKey, EtcdRequest, Operation, OtherRequest, Put, RequestHeader, Transaction } from '../request.ts';
 import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import type { AuthStore } from './permissions.ts';
 
@@ -193,13 +188,20 @@ export class EtcdReplay {
   #applyNonKeyRequest({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
     if (request === undefined) return NO_CHANGES;
-    if (field === COMPACTION_FIELD) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
-    else if (field === LEASE_GRANT_FIELD) {
+    if (field === RaftRequest.compaction)
+      this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(CompactionRequest.revision))));
+    else if (field === RaftRequest.leaseGrant) {
       if (this.#hasAlarm(NO_SPACE_ALARM)) return createRefusedResult('no space (NOSPACE alarm)');
-      // etcdserverpb.LeaseGrantRequest: TTL = 1, ID = 2.
-      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_TTL_SECONDS_MAX) this.keys.grantLease(request.getUint64(2));
-    } else if (field === LEASE_REVOKE_FIELD) return this.#revokeLease(request.getUint64(1), header);
-    else if (field === ALARM_FIELD) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
+      if (BigInt.asIntN(64, request.getUint64(LeaseGrantRequest.ttl)) <= LEASE_TTL_SECONDS_MAX)
+        this.keys.grantLease(request.getUint64(LeaseGrantRequest.id));
+    } else if (field === RaftRequest.leaseRevoke)
+      return this.#revokeLease(request.getUint64(LeaseRevokeRequest.id), header);
+    else if (field === RaftRequest.alarm)
+      this.setAlarm(
+        request.getUint64(AlarmRequest.action),
+        request.getUint64(AlarmRequest.memberId),
+        request.getUint64(AlarmRequest.alarm),
+      );
     else this.#permissions?.applyAuthRequest(field, data, header);
     return NO_CHANGES;
   }
@@ -226,9 +228,9 @@ export class EtcdReplay {
 }
 
 const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([
-  COMPACTION_FIELD,
-  LEASE_GRANT_FIELD,
-  LEASE_REVOKE_FIELD,
+  RaftRequest.compaction,
+  RaftRequest.leaseGrant,
+  RaftRequest.leaseRevoke,
 ]);
 
 /** The longest TTL that etcd grants (lease.MaxLeaseTTL). */

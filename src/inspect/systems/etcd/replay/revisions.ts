@@ -3,6 +3,7 @@
 import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
+import { KeyValue } from '../../../etcd/format/messages.ts';
 
 /** The length of a record key: the main revision (8 bytes), an underscore, and the sub-revision (8 bytes). */
 export const REVISION_KEY_BYTES = 17;
@@ -50,14 +51,15 @@ export function isTombstone(recordKey: Uint8Array): boolean {
   return recordKey[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
 }
 
-/** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if any field is malformed. */
+/** Returns the `version` of an mvccpb.KeyValue, or undefined if any field is malformed. */
 export function decodeKeyVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
-    if (field === 4) version = reader.readNumber();
-    else if (field === 1 || field === 5) reader.readBytes();
-    else if (field === 2 || field === 3 || field === 6) reader.readNumber();
+    if (field === KeyValue.version) version = reader.readNumber();
+    else if (field === KeyValue.key || field === KeyValue.value) reader.readBytes();
+    else if (field === KeyValue.createRevision || field === KeyValue.modRevision || field === KeyValue.lease)
+      reader.readNumber();
     else reader.skip();
   }
   return reader.isValid ? version : undefined;

@@ -3,6 +3,7 @@ import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { AlarmMember } from '../../../etcd/format/messages.ts';
 import type { RereadValue, SavedReplay } from '../../foreign-replay.ts';
 import { GuidedReplay, PastKeyStore } from '../history/guided-replay.ts';
 import { type EtcdDatabase, openEtcdDatabase } from '../history/records.ts';
@@ -84,7 +85,8 @@ function* readSettings(database: EtcdDatabase, keys: PastKeyStore) {
   // In this bucket, the key holds the entire record (etcdserverpb.AlarmMember).
   yield* database.readItems('alarm', ({ key }) => {
     const alarm = ProtoMessage.decode(key);
-    if (alarm !== undefined) replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(1), alarm.getUint64(2));
+    if (alarm !== undefined)
+      replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(AlarmMember.memberId), alarm.getUint64(AlarmMember.alarm));
   });
   const leases: bigint[] = [];
   yield* database.readItems('lease', ({ key }) => leases.push(decodeLeaseId(key)));

@@ -1,5 +1,14 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
+import {
+  DeleteRangeRequest,
+  Header,
+  PutRequest,
+  RaftRequest,
+  RequestOp,
+  TxnCompare,
+  TxnRequest,
+} from '../../../etcd/format/messages.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
 import {
@@ -8,7 +17,7 @@ import {
   nameProgram,
   type ObjectMetadata,
 } from '../kubernetes/find-writer.ts';
-import { decodeEtcdRequest, decodeNonV3RequestId, HEADER_FIELD } from '../request.ts';
+import { decodeEtcdRequest, decodeNonV3RequestId } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 
 /**
@@ -75,10 +84,8 @@ function describeReceivingMember(origins: RequestOrigins, id: bigint): string | 
   return member && `via ${member}`;
 }
 
-/** The field numbers of operations in etcdserverpb.RequestOp. Add 2 for their numbers in InternalRaftRequest. */
-const PUT_FIELD = 2;
-const DELETE_FIELD = 3;
-const TRANSACTION_FIELD = 4;
+/** The operations have the same order in both messages. */
+const REQUEST_OP_OFFSET = RaftRequest.put - RequestOp.put;
 
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
 class WriteRequestReader {
@@ -94,13 +101,13 @@ class WriteRequestReader {
     const request = new FieldReader(bytes);
     let hasOperation = false;
     for (let field = request.readFieldNumber(); field !== 0; field = request.readFieldNumber()) {
-      const opField = field - 2;
-      if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
-      else if (!request.isVarint && opField >= PUT_FIELD && opField <= TRANSACTION_FIELD) {
+      const opField = field - REQUEST_OP_OFFSET;
+      if (field === RaftRequest.header) this.#readHeader(request.readMessage());
+      else if (!request.isVarint && opField >= RequestOp.put && opField <= RequestOp.txn) {
         hasOperation = true;
         this.#readOperation(opField, request.readMessage());
-      } else if (field === 1) request.skip();
-      // Field 1 is the request's `ID`. Any other field means another kind of request, a membership change or API v2.
+      } else if (field === RaftRequest.id) request.skip();
+      // Any other field means another kind of request, a membership change or API v2.
       else break;
     }
     this.isWrite = hasOperation && request.isValid && request.isAtEnd;
@@ -108,19 +115,18 @@ class WriteRequestReader {
 
   #readHeader(header: FieldReader): void {
     for (let field = header.readFieldNumber(); field !== 0; field = header.readFieldNumber()) {
-      if (field === 1) this.id = header.readUint64();
-      else if (field === 2) this.user = decodeUtf8(header.readBytes());
+      if (field === Header.id) this.id = header.readUint64();
+      else if (field === Header.username) this.user = decodeUtf8(header.readBytes());
       else header.skip();
     }
   }
 
   #readOperation(opField: number, operation: FieldReader): void {
-    if (opField === PUT_FIELD) this.#readPut(operation);
-    if (opField === DELETE_FIELD) this.#readDelete(operation);
-    if (opField !== TRANSACTION_FIELD) return;
+    if (opField === RequestOp.put) this.#readPut(operation);
+    if (opField === RequestOp.deleteRange) this.#readDelete(operation);
+    if (opField !== RequestOp.txn) return;
     for (let field = operation.readFieldNumber(); field !== 0; field = operation.readFieldNumber()) {
-      // etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3.
-      if (field === 1) this.#readCompare(operation.readMessage());
+      if (field === TxnRequest.compare) this.#readCompare(operation.readMessage());
       else {
         const step = operation.readMessage();
         this.#readOperation(step.readFieldNumber(), step.readMessage());
@@ -130,8 +136,7 @@ class WriteRequestReader {
 
   #readCompare(compare: FieldReader): void {
     for (let field = compare.readFieldNumber(); field !== 0; field = compare.readFieldNumber()) {
-      // Field 6 is `mod_revision`.
-      if (field === 6) this.expectedRevision = compare.readNumber();
+      if (field === TxnCompare.modRevision) this.expectedRevision = compare.readNumber();
       else compare.skip();
     }
   }
@@ -141,10 +146,9 @@ class WriteRequestReader {
     let value: Uint8Array | undefined;
     let keepsValue = false;
     for (let field = put.readFieldNumber(); field !== 0; field = put.readFieldNumber()) {
-      if (field === 1) key = readKey(put);
-      else if (field === 2) value = put.readBytes();
-      // Field 5 is `ignore_value`: the put keeps the old value and changes only the lease.
-      else if (field === 5) keepsValue = put.readNumber() !== 0;
+      if (field === PutRequest.key) key = readKey(put);
+      else if (field === PutRequest.value) value = put.readBytes();
+      else if (field === PutRequest.ignoreValue) keepsValue = put.readNumber() !== 0;
       else put.skip();
     }
     this.firstPutValue ??= value;
@@ -156,10 +160,9 @@ class WriteRequestReader {
     let key = '';
     let isRange = false;
     for (let field = range.readFieldNumber(); field !== 0; field = range.readFieldNumber()) {
-      if (field === 1) key = readKey(range);
+      if (field === DeleteRangeRequest.key) key = readKey(range);
       else {
-        // Field 2 is `range_end`.
-        if (field === 2) isRange = true;
+        if (field === DeleteRangeRequest.rangeEnd) isRange = true;
         range.skip();
       }
     }

@@ -1,8 +1,9 @@
 // Lays out the salvaged keys and settings as the buckets of an etcd backup.
 
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
 import { type BoltPair, sortPairs } from '../../../../logfmt/containers/bbolt-writer.ts';
-import { encodeProtoField } from '../../../../logfmt/replace-fields.ts';
+import { encodeProtoMessage } from '../../../../logfmt/replace-fields.ts';
+import { KeyValue, StoredLease } from '../../../etcd/format/messages.ts';
 import { toKeyBytes } from '../request.ts';
 import type { RecordCopy } from './evidence.ts';
 import { encodePosition, getRevision, toPosition } from './positions.ts';
@@ -31,7 +32,7 @@ export function layOutBuckets(contents: BackupContents): ReadonlyMap<string, Ite
     cluster: copyBucket('cluster'),
     lease: [...leases].map(([id, ttlSeconds]) => ({
       key: encodeUint64BE(id),
-      value: concatBytes([encodeProtoField(1, id), encodeProtoField(2, ttlSeconds)]),
+      value: encodeProtoMessage(StoredLease, { id, ttl: ttlSeconds }),
     })),
     members: copyBucket('members'),
     members_removed: [],
@@ -49,11 +50,13 @@ export function encodeRecord(
   { position, key, createRevision, version, lease }: RecordCopy,
   value: Uint8Array,
 ): BoltPair {
-  const fields = [
-    encodeProtoField(1, toKeyBytes(key)),
-    ...[createRevision, getRevision(position), version].map((number, i) => encodeProtoField(2 + i, BigInt(number))),
-    ...(value.length === 0 ? [] : [encodeProtoField(5, value)]),
-    ...(lease === 0n ? [] : [encodeProtoField(6, lease)]),
-  ];
-  return { key: encodePosition(position), value: concatBytes(fields) };
+  const record = encodeProtoMessage(KeyValue, {
+    key: toKeyBytes(key),
+    createRevision: BigInt(createRevision),
+    modRevision: BigInt(getRevision(position)),
+    version: BigInt(version),
+    value: value.length === 0 ? undefined : value,
+    lease: lease || undefined,
+  });
+  return { key: encodePosition(position), value: record };
 }

@@ -2,17 +2,20 @@
 
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
+import {
+  CompactionRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  RaftRequest,
+} from '../../../etcd/format/messages.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import {
   type BinaryKey,
-  COMPACTION_FIELD,
   changesAlarms,
   changesUsers,
   decodeEtcdRequest,
   isKeyInRange,
   type KeyRange,
-  LEASE_GRANT_FIELD,
-  LEASE_REVOKE_FIELD,
   listSteps,
   type OtherRequest,
   type RequestHeader,
@@ -128,11 +131,16 @@ export class LogSurvey {
     if (changesUsers(operation) || changesAlarms(operation)) this.settingChanges.push({ index, header, operation });
     const request = ProtoMessage.decode(data);
     if (request === undefined) return;
-    if (field === COMPACTION_FIELD) this.#compactions.push({ index, revision: Number(request.getUint64(1)) });
-    // etcdserverpb.LeaseGrantRequest: TTL = 1, ID = 2. LeaseRevokeRequest: ID = 1.
-    if (field === LEASE_GRANT_FIELD)
-      this.leaseEvents.push({ index, id: request.getUint64(2), ttlSeconds: request.getUint64(1) });
-    if (field === LEASE_REVOKE_FIELD) this.leaseEvents.push({ index, id: request.getUint64(1), ttlSeconds: undefined });
+    if (field === RaftRequest.compaction)
+      this.#compactions.push({ index, revision: Number(request.getUint64(CompactionRequest.revision)) });
+    if (field === RaftRequest.leaseGrant)
+      this.leaseEvents.push({
+        index,
+        id: request.getUint64(LeaseGrantRequest.id),
+        ttlSeconds: request.getUint64(LeaseGrantRequest.ttl),
+      });
+    if (field === RaftRequest.leaseRevoke)
+      this.leaseEvents.push({ index, id: request.getUint64(LeaseRevokeRequest.id), ttlSeconds: undefined });
   }
 }
 

@@ -7,6 +7,7 @@ import type { BoltItem, PageLayout } from '../../../../logfmt/containers/bbolt-p
 import type { BoltPair } from '../../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { AuthUser, StoredLease } from '../../../etcd/format/messages.ts';
 import { parseMemberAttributes } from '../describe-entry.ts';
 import { decodeUint64BE } from '../replay/revisions.ts';
 
@@ -29,17 +30,18 @@ const hasText = ({ key, value }: BoltPair) => key.length > 0 && !key.includes(0)
 /** The name of a user or role is both its key and its first field. Neither has two zeros in a row. */
 const hasOwnName = ({ key, value }: BoltPair) =>
   key.length > 0 &&
-  areBytesEqual(key, ProtoMessage.decode(value)?.getBytes(1) ?? value) &&
+  areBytesEqual(key, ProtoMessage.decode(value)?.getBytes(AuthUser.name) ?? value) &&
   !decodeUtf8(value).includes('\0\0');
 
 /** For each bucket, a test that fails for a zeroed item and for one of another bucket, as in a reused page. */
 const ITEM_CHECKS = {
   alarm: ({ key }) => key.length > 0 && ProtoMessage.decode(key) !== undefined,
   auth: ({ key }) => ['authEnabled', 'authRevision'].includes(decodeUtf8(key)),
-  authRoles: (item) => hasOwnName(item) && ProtoMessage.decode(item.value)?.has(4) === false,
-  authUsers: (item) => hasOwnName(item) && /^(\$2|$)/.test(ProtoMessage.decode(item.value)?.getString(2) ?? ''),
+  authRoles: (item) => hasOwnName(item) && ProtoMessage.decode(item.value)?.has(AuthUser.options) === false,
+  authUsers: (item) =>
+    hasOwnName(item) && /^(\$2|$)/.test(ProtoMessage.decode(item.value)?.getString(AuthUser.password) ?? ''),
   cluster: hasText,
-  lease: ({ key, value }) => key.length === 8 && Boolean(ProtoMessage.decode(value)?.getUint64(2)),
+  lease: ({ key, value }) => key.length === 8 && Boolean(ProtoMessage.decode(value)?.getUint64(StoredLease.ttl)),
   members: (item) => hasText(item) && parseMemberAttributes(decodeUtf8(item.value)).peerUrls !== undefined,
   meta: ({ key }) => key.length > 0 && !key.includes(0),
 } satisfies Record<string, (item: BoltPair) => boolean>;

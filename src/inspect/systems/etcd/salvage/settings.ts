@@ -1,10 +1,22 @@
 // Recovers what etcd stores beside the keys: users, roles, leases and alarms. It takes them from the newest root in
 // which they are intact, and applies the later entries of the log.
 
-import { concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../../lib/bytes.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../../lib/bytes.ts';
 import type { BoltPair } from '../../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { encodeProtoField } from '../../../../logfmt/replace-fields.ts';
+import { encodeProtoMessage } from '../../../../logfmt/replace-fields.ts';
+import {
+  AlarmMember,
+  AuthPermission,
+  AuthRequest,
+  AuthRole,
+  AuthUser,
+  ChangePasswordRequest,
+  RaftRequest,
+  StoredLease,
+  UserAddRequest,
+  UserOptions,
+} from '../../../etcd/format/messages.ts';
 import type { KeyStore } from '../replay/key-store.ts';
 import { ACCESS_BY_PERMISSION_TYPE, AuthStore } from '../replay/permissions.ts';
 import { ALARM_ACTIVATE, EtcdReplay } from '../replay/replay.ts';
@@ -26,8 +38,6 @@ export const EMPTY_SETTINGS: SavedSettings = {
   buckets: new Map(REPLAY_BUCKETS.map((name) => [name, []])),
 };
 
-const [USER_ADD_FIELD, CHANGE_PASSWORD_FIELD] = [1100, 1103];
-
 function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): boolean {
   return names.every((name) => buckets.has(name));
 }
@@ -42,9 +52,12 @@ export class Accounts {
     for (const { value } of buckets.get('authRoles') ?? []) this.permissions.restoreRole(value);
     for (const { key, value } of buckets.get('authUsers') ?? []) {
       this.permissions.restoreUser(value);
-      // authpb.User: name = 1, password = 2, roles = 3, options = 4.
       const user = ProtoMessage.decode(value);
-      if (user) this.#credentials.set(decodeUtf8(key), { password: user.getBytes(2), options: user.getBytes(4) });
+      if (user)
+        this.#credentials.set(decodeUtf8(key), {
+          password: user.getBytes(AuthUser.password),
+          options: user.getBytes(AuthUser.options),
+        });
     }
   }
 
@@ -52,8 +65,7 @@ export class Accounts {
   get usersWithoutPassword(): readonly string[] {
     return [...this.permissions.contents.rolesByUser.keys()].filter((name) => {
       const { password, options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
-      // authpb.UserAddOptions: no_password = 1.
-      return password?.length === 0 && !ProtoMessage.decode(options)?.getUint64(1);
+      return password?.length === 0 && !ProtoMessage.decode(options)?.getUint64(UserOptions.noPassword);
     });
   }
 
@@ -62,35 +74,37 @@ export class Accounts {
     this.permissions.applyAuthRequest(field, data, header);
     const request = ProtoMessage.decode(data);
     if (request === undefined || this.permissions.contents.revision === revision) return;
-    const name = request.getString(1);
+    const name = request.getString(AuthRequest.name);
     const readHash = (hashField: number) => Buffer.from(request.getString(hashField), 'base64');
     const { options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
-    if (field === USER_ADD_FIELD) this.#credentials.set(name, { password: readHash(4), options: request.getBytes(3) });
-    if (field === CHANGE_PASSWORD_FIELD) this.#credentials.set(name, { password: readHash(3), options });
+    if (field === RaftRequest.userAdd)
+      this.#credentials.set(name, {
+        password: readHash(UserAddRequest.hashedPassword),
+        options: request.getBytes(UserAddRequest.options),
+      });
+    if (field === RaftRequest.userChangePassword)
+      this.#credentials.set(name, { password: readHash(ChangePasswordRequest.hashedPassword), options });
   }
 
   encodeBuckets(): Record<(typeof AUTH_BUCKETS)[number], readonly BoltPair[]> {
     const { isEnabled, revision, rolesByUser, permissionsByRole } = this.permissions.contents;
-    const toPair = (name: string, fields: readonly Uint8Array[]) => ({
-      key: encodeUtf8(name),
-      value: concatBytes([encodeProtoField(1, encodeUtf8(name)), ...fields]),
-    });
     const authUsers = [...rolesByUser].map(([name, roles]) => {
       const { password = EMPTY_BYTES, options = EMPTY_BYTES } = this.#credentials.get(name) ?? {};
       // etcd finds a user's roles by binary search.
-      const roleFields = [...roles]
-        .map(encodeUtf8)
-        .sort(Buffer.compare)
-        .map((role) => encodeProtoField(3, role));
-      return toPair(name, [encodeProtoField(2, password), ...roleFields, encodeProtoField(4, options)]);
+      const sortedRoles = [...roles].map(encodeUtf8).sort(Buffer.compare);
+      const key = encodeUtf8(name);
+      return { key, value: encodeProtoMessage(AuthUser, { name: key, password, roles: sortedRoles, options }) };
     });
     const authRoles = [...permissionsByRole].map(([name, permissions]) => {
-      const fields = permissions.map(({ access, key, end }) => {
-        const type = encodeProtoField(1, BigInt(ACCESS_BY_PERMISSION_TYPE.indexOf(access)));
-        const range = [encodeProtoField(2, toKeyBytes(key)), ...(end ? [encodeProtoField(3, toKeyBytes(end))] : [])];
-        return encodeProtoField(2, concatBytes([type, ...range]));
-      });
-      return toPair(name, fields);
+      const encoded = permissions.map(({ access, key, end }) =>
+        encodeProtoMessage(AuthPermission, {
+          type: BigInt(ACCESS_BY_PERMISSION_TYPE.indexOf(access)),
+          key: toKeyBytes(key),
+          rangeEnd: end ? toKeyBytes(end) : undefined,
+        }),
+      );
+      const key = encodeUtf8(name);
+      return { key, value: encodeProtoMessage(AuthRole, { name: key, permissions: encoded }) };
     });
     const auth = [
       { key: encodeUtf8('authEnabled'), value: Uint8Array.of(Number(isEnabled)) },
@@ -108,9 +122,8 @@ export function encodeUint64BE(value: bigint): Uint8Array {
 
 /** Returns the TTL of each lease by its ID. */
 function decodeLeases(saved: SavedSettings | undefined): Map<bigint, bigint> {
-  // leasepb.Lease: ID = 1, TTL = 2.
   const leases = (saved?.buckets.get('lease') ?? []).flatMap(({ value }) => ProtoMessage.decode(value) ?? []);
-  return new Map(leases.map((lease) => [lease.getUint64(1), lease.getUint64(2)]));
+  return new Map(leases.map((lease) => [lease.getUint64(StoredLease.id), lease.getUint64(StoredLease.ttl)]));
 }
 
 /**
@@ -132,7 +145,7 @@ export function createReplayAt(
   if (saved === undefined) return undefined;
   const replay = new EtcdReplay({ keys, permissions: new Accounts(saved).permissions });
   for (const alarm of (saved.buckets.get('alarm') ?? []).flatMap(({ key }) => ProtoMessage.decode(key) ?? []))
-    replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(1), alarm.getUint64(2));
+    replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(AlarmMember.memberId), alarm.getUint64(AlarmMember.alarm));
   for (const change of listChanges(saved.index, index)) replay.apply(change);
   const isAlive = new Map([...decodeLeases(saved).keys()].map((id) => [id, true]));
   // A lease that the log revokes later existed, and one that it grants later did not.

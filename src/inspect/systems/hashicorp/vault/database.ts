@@ -8,6 +8,7 @@ import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
+import { ConfigurationValue, IndexValue, ServerValue } from '../../../hashicorp/messages.ts';
 import { formatServerList, type Peer } from '../../../model/metadata.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
 import type { DatabaseDiskUsage, ServerFiles, StateFormat, StateReport } from '../../log-format.ts';
@@ -141,13 +142,14 @@ function* readDatabase(
     if (database !== undefined && root !== undefined) yield* readBucket(root, database.meta, { onItems, onDamage });
   }
   if (keyCount > 0 && !hasKeyring && problems.length === 0) problems.push(`it lacks the key ${KEYRING_KEY}`);
-  // Vault's `IndexValue` message: term = 1, index = 2.
   const latestIndexes = ProtoMessage.decode(configValues.get('latest_indexes') ?? EMPTY_BYTES);
-  const [term, index] = [latestIndexes?.getUint64(1) ?? 0n, latestIndexes?.getUint64(2) ?? 0n];
-  // Vault's `ConfigurationValue` message: servers = 2, each with id = 2 and address = 3.
-  const servers = (ProtoMessage.decode(configValues.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
-    (server) => ({ id: server.getString(2), address: server.getString(3) }),
-  );
+  const [term, index] = [
+    latestIndexes?.getUint64(IndexValue.term) ?? 0n,
+    latestIndexes?.getUint64(IndexValue.index) ?? 0n,
+  ];
+  const servers = (
+    ProtoMessage.decode(configValues.get('latest_config') ?? EMPTY_BYTES)?.getMessages(ConfigurationValue.servers) ?? []
+  ).map((server) => ({ id: server.getString(ServerValue.id), address: server.getString(ServerValue.address) }));
   return {
     ok: problems.length === 0,
     metadata: { index, term, keys: keyCount },

@@ -1,5 +1,6 @@
 import { tryParseJson } from '../../../../lib/json.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { LogData, LogOperation } from '../../../hashicorp/messages.ts';
 import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, formatTextOrSize, quote } from '../command-summary.ts';
 
@@ -22,12 +23,11 @@ const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
 export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT_BYTE)
     return { program: 'Vault', description: 'checkpoint to verify the log', changes: [] };
-  const allOperations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
-    // Fields: op_type = 1, key = 3, value = 4.
-    type: Number(operation.getUint64(1)),
-    key: operation.getString(3),
-    value: operation.getBytes(4),
-    valueText: operation.getString(4),
+  const allOperations = (ProtoMessage.decode(data)?.getMessages(LogData.operations) ?? []).map((operation) => ({
+    type: Number(operation.getUint64(LogOperation.type)),
+    key: operation.getString(LogOperation.key),
+    value: operation.getBytes(LogOperation.value),
+    valueText: operation.getString(LogOperation.value),
   }));
   const isTransaction = findTransactionStart(data) !== undefined;
   const operations = allOperations.filter(({ type }) => !isTransaction || type in WRITE_NAMES_BY_TYPE);
@@ -60,8 +60,8 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
  * effect if it is the next entry. If it comes later, that depends on hashes of its reads, which are not evaluated.
  */
 export function findTransactionStart(data: Uint8Array): bigint | undefined {
-  const [first] = ProtoMessage.decode(data)?.getMessages(1) ?? [];
-  if (first === undefined || Number(first.getUint64(1)) !== OPENBAO_BEGIN_TYPE) return undefined;
-  const { i: index } = Object(tryParseJson(first.getString(4)));
+  const [first] = ProtoMessage.decode(data)?.getMessages(LogData.operations) ?? [];
+  if (first === undefined || Number(first.getUint64(LogOperation.type)) !== OPENBAO_BEGIN_TYPE) return undefined;
+  const { i: index } = Object(tryParseJson(first.getString(LogOperation.value)));
   return Number.isSafeInteger(index) ? BigInt(index) : 0n;
 }
