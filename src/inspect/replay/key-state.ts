@@ -14,6 +14,8 @@ export interface KeyState {
   readonly objects?: readonly StateObject[] | undefined;
   /** The rows of a backup of Consul, Nomad or Vault, by type or key prefix. */
   readonly rows?: Tallies<string | null> | undefined;
+  /** Why the keys are unconfirmed, as sentences. */
+  readonly doubts?: readonly string[] | undefined;
   /** A caveat for the user about the requested time. */
   readonly note?: string | undefined;
 }

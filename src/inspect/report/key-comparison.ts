@@ -1,11 +1,10 @@
 // Decides at which moment two states are compared, and how each is read.
 
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { openMember } from '../etcd/member.ts';
 import type { KeyState } from '../replay/key-state.ts';
 import { throwIfDifferentPrograms } from '../source/cluster-id.ts';
 import { createLogSource } from '../source/create-source.ts';
@@ -17,9 +16,8 @@ import {
   throwIfUnrecognizable,
 } from '../source/foreign/state-file.ts';
 import { isRevisionLog, type LogLocation } from '../source/locate.ts';
-import { ETCD_DATABASE_PATH } from '../systems/etcd/member-files.ts';
 import type { KeySource } from './key-diff.ts';
-import { createDatabaseSource, createReplaySource, type DatabaseFile, openDatabaseFile } from './key-sources.ts';
+import { createReplaySource, openStoredRevisions, type StoredRevisions } from './key-sources.ts';
 
 /** Without `at` and `revision`, it means the newest state. */
 export interface Moment {
@@ -33,7 +31,7 @@ interface Side extends Moment {
   readonly path: string;
   /** Undefined for a backup of Consul, Nomad or Vault. */
   readonly log: LogLocation | undefined;
-  readonly database: DatabaseFile | undefined;
+  readonly database: StoredRevisions | undefined;
 }
 
 export type FindLog = (name: string) => Promise<LogLocation>;
@@ -48,21 +46,20 @@ export async function openSide(moment: Moment, path: string, findLog: FindLog): 
   if (isEtcdFile && typeof at === 'bigint')
     throw createUsageError(`${name} has revisions, but no log entries.`, [`Use ${name}@rev:REVISION.`]);
   const log = await findLog(name);
-  const { path: logFile, format } = log.segments[0];
-  const file = isEtcdFile ? path : join(dirname(logFile), ETCD_DATABASE_PATH);
-  const usesDatabase = format?.system === 'etcd' && at === undefined && existsSync(file);
+  const usesDatabase = log.segments[0].format?.system === 'etcd' && at === undefined;
   return {
     ...moment,
     path,
     log,
-    database: usesDatabase ? await openDatabaseFile(file, isEtcdFile ? name : file) : undefined,
+    database: usesDatabase ? await openStoredRevisions(openMember(log)) : undefined,
   };
 }
 
 /** Returns the last index known to be committed. The log's commit index often trails what the database has applied. */
 export async function readEtcdCommitIndex(log: LogLocation): Promise<bigint> {
-  const path = join(dirname(log.segments[0].path), ETCD_DATABASE_PATH);
-  const database = await openDatabaseFile(path, path).catch(() => undefined);
+  const database = await openMember(log)
+    .database.peek()
+    .catch(() => undefined);
   return maxBigInt(await createLogSource(log).readCommitIndex(), database?.index ?? 0n);
 }
 
@@ -114,7 +111,7 @@ async function findInDatabase({ database, log, revision }: Side): Promise<KeySou
     revision === undefined
       ? isRevisionLog(log) || database.index >= (await createLogSource(log).readCommitIndex())
       : database.firstRevision <= revision && revision <= database.revision;
-  return hasState ? createDatabaseSource(database, revision ?? database.revision) : undefined;
+  return hasState ? database.createSource(revision ?? database.revision) : undefined;
 }
 
 function createSideReplay({ name, path, log, at, revision }: Side, note: Note): KeySource {

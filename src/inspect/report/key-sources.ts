@@ -1,20 +1,16 @@
 // The two ways to read a state for `diffKeys`: straight from etcd's database, or by replaying any log.
 
 import { decodeUtf8, encodeUtf8, toBytes } from '../../lib/bytes.ts';
-import { readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
-import { readBoltPage } from '../../logfmt/containers/bbolt-pages.ts';
 import { crc32 } from '../../logfmt/crc.ts';
-import type { ReadSteps } from '../../logfmt/window.ts';
+import { createUnreadableFileError, DatabaseFile } from '../etcd/database-file.ts';
+import { EtcdMember } from '../etcd/member.ts';
 import type { KeyState, KeyStateItem } from '../replay/key-state.ts';
-import { createUnreadableFileError } from '../source/foreign/etcd-past.ts';
-import { runFileParser } from '../source/foreign/server-files.ts';
 import { readBytes } from '../source/log-file.ts';
 import { formatEtcdId } from '../systems/etcd/describe-entry.ts';
-import { decodeRecord, type EtcdDatabase, type KeyRecord, openEtcdDatabase } from '../systems/etcd/history/records.ts';
+import { decodeRecord, type KeyRecord } from '../systems/etcd/history/records.ts';
 import { type EtcdItem, toEtcdItem } from '../systems/etcd/replay/effects.ts';
 import type { StoredKey } from '../systems/etcd/replay/key-store.ts';
-import { decodeUint64BE, REVISION_KEY_BYTES } from '../systems/etcd/replay/revisions.ts';
-import { readWhileUnchanged } from '../systems/etcd/replay/saved-keys.ts';
+import { REVISION_KEY_BYTES } from '../systems/etcd/replay/revisions.ts';
 import { type BinaryKey, toBinaryKey, toKeyBytes } from '../systems/etcd/request.ts';
 import { qualifyKey } from '../systems/foreign-entry.ts';
 import { type KeySource, listMetadata } from './key-diff.ts';
@@ -22,59 +18,37 @@ import { type KeySource, listMetadata } from './key-diff.ts';
 /** How many bytes of values a source copies. It reads the others again, which fails if etcd has moved them. */
 const COPIED_BYTES_MAX = 64 * 1024 * 1024;
 
-export interface DatabaseFile {
-  readonly path: string;
-  /** What messages call the file. */
-  readonly name: string;
+/** The revisions that a database or backup of etcd has. */
+export interface StoredRevisions {
   readonly index: bigint;
   readonly firstRevision: number;
   readonly revision: number;
+  createSource(revision: number): KeySource;
 }
 
-/** Reads which revisions a database or backup of etcd has. Errors: `damaged`. */
-export async function openDatabaseFile(path: string, name: string): Promise<DatabaseFile> {
-  return await readDatabase({ path, name }, function* ({ index, firstRevision }) {
-    return { path, name, index, firstRevision, revision: Math.max(firstRevision, yield* readLastRevision()) };
+/** Returns undefined if the member has no usable database. Errors: `damaged`. */
+export async function openStoredRevisions(member: EtcdMember): Promise<StoredRevisions | undefined> {
+  const { database } = member;
+  const stored = await database.read(function* ({ index, firstRevision, readRecords }) {
+    return { index, firstRevision, revision: yield* readRecords(() => {}) };
   });
-}
-
-/** Reads only the last leaf of the `key` bucket. Returns 0 if it is damaged, which the first scan then reports. */
-function* readLastRevision(): ReadSteps<number> {
-  const file = yield* readBuckets(() => {});
-  const seenPageIds = new Set<number>();
-  let page = file?.buckets.get('key');
-  while (file !== undefined && typeof page === 'number' && !seenPageIds.has(page)) {
-    seenPageIds.add(page);
-    page = yield* readBoltPage(page, file.meta);
-    if (page.type === 'branch') page = page.children.at(-1)?.pageId;
-  }
-  return typeof page === 'object' && page.type === 'leaf' ? decodeUint64BE(page.items.at(-1)?.key) : 0;
-}
-
-async function readDatabase<T>(
-  { path, name, firstRevision }: Pick<DatabaseFile, 'path' | 'name'> & Partial<DatabaseFile>,
-  read: (database: EtcdDatabase) => ReadSteps<T>,
-): Promise<T> {
-  function* readIfIntact() {
-    let isDamaged = false;
-    const database = yield* openEtcdDatabase(() => {
-      isDamaged = true;
-    });
-    // After a new compaction, the records would not agree with those that an earlier scan saw.
-    if (database === undefined || database.firstRevision > (firstRevision ?? database.firstRevision)) return undefined;
-    const result = yield* read(database);
-    return isDamaged ? undefined : result;
-  }
-  return (await runFileParser(path, () => readWhileUnchanged(readIfIntact))) ?? throwUnreadable(name);
+  if ((await member.judgeDatabase()).trust === 'absent') return undefined;
+  if (stored === undefined) throwUnreadable(database.name);
+  return { ...stored, createSource: (revision) => createDatabaseSource(database, stored.firstRevision, revision) };
 }
 
 function throwUnreadable(name: string): never {
   throw createUnreadableFileError(name);
 }
 
-export function createDatabaseSource(file: DatabaseFile, revision: number): KeySource {
+function createDatabaseSource(file: DatabaseFile, firstRevision: number, revision: number): KeySource {
   const scan = async (onRecord: (record: KeyRecord) => void) => {
-    await readDatabase(file, ({ readRecords }) => readRecords((each) => each.revision <= revision && onRecord(each)));
+    const lastRevision = await file.read(function* (database) {
+      // After a new compaction, the records would not agree with those that an earlier scan saw.
+      if (database.firstRevision > firstRevision) return undefined;
+      return yield* database.readRecords((each) => each.revision <= revision && onRecord(each));
+    });
+    if (lastRevision === undefined) throwUnreadable(file.name);
   };
   // These two closures are made outside a scan, because they would otherwise keep its pages in memory.
   const createLoader = (key: BinaryKey, stored: StoredKey) => async () => toItem(key, stored);

@@ -2,35 +2,22 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
-import type { ForeignFormat } from '../systems/log-format.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { LogLocation, SegmentFile } from '../systems/log-format.ts';
 import { createUnreadableLogError } from './read-error.ts';
 import { listSnapshotFiles } from './snapshot-file.ts';
 
-export interface SegmentFile {
-  readonly path: string;
-  readonly name: string;
-  /** The first index according to the file name; undefined if the name is not a segment name. */
-  readonly firstIndex: bigint | undefined;
-  /** The name to show in reports instead of `path`, if the path would mean nothing to the user. */
-  readonly shownAs?: string;
-  /** The file format of a foreign log (etcd, Consul, Nomad, Vault); undefined for this project's own logs. */
-  readonly format?: ForeignFormat;
+export type { LogLocation, SegmentFile };
+
+/** Returns the path of one of the server's other files, given relative to the log directory. */
+export function resolveBesideLog({ segments, defaultDirectory }: LogLocation, path: string): string {
+  return join(defaultDirectory ?? dirname(segments[0].path), path);
 }
 
-/** A single log file, or the segments of a data directory in order. */
-export interface LogLocation {
-  readonly kind: 'file' | 'directory';
-  /** The path that the user gave. */
-  readonly path: string;
-  readonly segments: readonly [SegmentFile, ...SegmentFile[]];
-  /** `last` if `segments` ends with the log's final segment, whose tail may be torn; otherwise `earlier`. */
-  readonly end: 'last' | 'earlier';
-  /** The index of the newest snapshot in the data directory. Entries up to this index may have been compacted away. */
-  readonly snapshotIndex?: bigint;
-  /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
-  readonly omitsEarlierSegments?: true;
-  /** Backups of the same etcd, which know parts of its past that the log and the database have lost. */
-  readonly backups?: readonly { readonly path: string; readonly name: string }[];
+/** Formats the shell arguments that name this log in a suggested command. */
+export function formatLogArguments({ path, segments, defaultDirectory }: LogLocation): string {
+  const flag = defaultDirectory === undefined ? '' : ` --wal-dir ${quoteShellArg(dirname(segments[0].path))}`;
+  return `${quoteShellArg(path)}${flag}`;
 }
 
 export function isRevisionLog({ segments }: LogLocation): boolean {

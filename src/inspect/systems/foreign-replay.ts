@@ -117,6 +117,8 @@ export interface ForeignReplay {
 /** A replay initialized from a saved state, with the index and term of the last entry applied to that state. */
 export interface SavedReplay {
   readonly replay: ForeignReplay;
+  /** Why the keys are unconfirmed, as sentences. */
+  readonly doubts?: readonly string[] | undefined;
   readonly index: bigint;
   readonly term: bigint;
 }

@@ -17,6 +17,35 @@ import type {
   SavedStateSource,
 } from './foreign-replay.ts';
 
+export interface SegmentFile {
+  readonly path: string;
+  readonly name: string;
+  /** The first index according to the file name; undefined if the name is not a segment name. */
+  readonly firstIndex: bigint | undefined;
+  /** The name to show in reports instead of `path`, if the path would mean nothing to the user. */
+  readonly shownAs?: string;
+  /** The file format of a foreign log (etcd, Consul, Nomad, Vault); undefined for this project's own logs. */
+  readonly format?: ForeignFormat;
+}
+
+/** A single log file, or the segments of a data directory in order. */
+export interface LogLocation {
+  readonly kind: 'file' | 'directory';
+  /** The path that the user gave. */
+  readonly path: string;
+  readonly segments: readonly [SegmentFile, ...SegmentFile[]];
+  /** `last` if `segments` ends with the log's final segment, whose tail may be torn; otherwise `earlier`. */
+  readonly end: 'last' | 'earlier';
+  /** The index of the newest snapshot in the data directory. Entries up to this index may have been compacted away. */
+  readonly snapshotIndex?: bigint;
+  /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
+  readonly omitsEarlierSegments?: true;
+  /** Set if the log is on another disk, as with etcd's --wal-dir: where it would be in the data directory. */
+  readonly defaultDirectory?: string;
+  /** Backups of the same etcd, which know parts of its past that the log and the database have lost. */
+  readonly backups?: readonly { readonly path: string; readonly name: string }[];
+}
+
 export interface ForeignLogVisitor {
   /** Called for each valid entry, in file order. */
   readonly onEntry: (entry: LogEntry) => void;
@@ -64,6 +93,8 @@ export interface ServerFiles {
   /** The log directory as the user typed it. */
   readonly directory: string;
   readonly absoluteDirectory: string;
+  /** Set if the log is on another disk. `directory` is then where it would be in the data directory. */
+  readonly walDirectory?: string;
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
   /** Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file is missing. */
@@ -72,6 +103,7 @@ export interface ServerFiles {
 
 /** The result of reading a log to its end. */
 export interface CheckedLog {
+  readonly location: LogLocation;
   /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
   /** Whether all files of the log were read, and not just one of several. */
@@ -154,6 +186,14 @@ export interface DiskUsagePart {
   readonly freedBy?: string;
 }
 
+export interface StateFileRequest {
+  readonly fileBytes: number;
+  /** What messages call the file. */
+  readonly name: string;
+  /** If set, the other keys may be left out. */
+  readonly onlyKey?: string | undefined;
+}
+
 /** The format of a system's bbolt database and of its backups. */
 export interface StateFormat {
   readonly system: string;
@@ -170,7 +210,11 @@ export interface StateFormat {
   /** Returns the flags that the system's client needs on this host. Paths are relative to the database's directory. */
   findClientFlags?(files: ServerFiles): Promise<string>;
   /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
-  readKeys(needsValue: (key: string) => boolean, reread: RereadValue): ReadSteps<SavedReplay | undefined>;
+  readKeys(
+    needsValue: (key: string) => boolean,
+    reread: RereadValue,
+    request: StateFileRequest,
+  ): ReadSteps<SavedReplay | undefined>;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[], report: StateReport): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */

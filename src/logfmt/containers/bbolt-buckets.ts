@@ -47,6 +47,8 @@ export function* readBuckets(
   if (meta === undefined) return undefined;
   const buckets = new Map<string, BucketRoot>();
   const collectBuckets = (items: readonly BoltItem[]) => {
+    // bbolt stores only buckets at the top level, so this page has been reused, as in a copy of a changing file.
+    if (items.some((item) => !item.isBucket)) onDamage(meta.rootPageId, 'it has keys in place of the list of buckets');
     for (const item of items) if (item.isBucket) buckets.set(decodeUtf8(item.key), decodeBucketRoot(item));
   };
   yield* readBucket(meta.rootPageId, meta, { onItems: collectBuckets, onDamage });

@@ -4,21 +4,24 @@
 import { basename, dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { createUnreadableFileError, DatabaseFile } from '../../etcd/database-file.ts';
+import { openMember } from '../../etcd/member.ts';
 import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
 import { openEtcdDatabase } from '../../systems/etcd/history/records.ts';
 import { ETCD_REVISIONS_FORMAT } from '../../systems/etcd/history/revision-log.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
-import { ETCD_DATABASE_PATH, hasMismatchedDatabase } from '../../systems/etcd/member-files.ts';
-import { type PastMoment, readSavedKeys, readWhileUnchanged } from '../../systems/etcd/replay/saved-keys.ts';
+import { ETCD_DATABASE_PATH } from '../../systems/etcd/member-files.ts';
+import { type PastMoment } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
 import { isRevisionLog, type LogLocation } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { readForeignBatches } from './read.ts';
-import { createServerFiles, runFileParser } from './server-files.ts';
+import { runFileParser } from './server-files.ts';
 
 /** A database or a backup. */
 export interface PastFile extends DatabaseSurvey {
+  readonly source: DatabaseFile;
   readonly path: string;
   readonly name: string;
 }
@@ -62,7 +65,9 @@ export async function readDatabaseIndex(location: LogLocation): Promise<bigint> 
 /** Whether this is a log of etcd whose database is from another cluster, or from before a restore. */
 export async function isBesideMismatchedDatabase(location: LogLocation): Promise<boolean> {
   if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return false;
-  return await hasMismatchedDatabase(createServerFiles(dirname(location.segments[0].path)));
+  return await openMember(location)
+    .judgeDatabase()
+    .then(({ trust }) => trust === 'other-history');
 }
 
 /** Whether the log has every entry that the database beside it has applied or, with `upTo`, those up to that index. */
@@ -81,11 +86,11 @@ export async function reachesDatabase(
 
 /** Loads the keys of a file, by default at its last revision. Returns undefined if it has changed too much. */
 export async function readPastKeys(
-  { path, index }: PastFile,
+  { source, index }: PastFile,
   needsValue: (key: string) => boolean,
   moment?: PastMoment,
 ): Promise<SavedReplay | undefined> {
-  const saved = await runFileParser(path, (_, reread) => readSavedKeys(needsValue, reread, moment));
+  const saved = await source.readKeys(needsValue, moment);
   return moment !== undefined || saved?.index === index ? saved : undefined;
 }
 
@@ -112,21 +117,21 @@ export class EtcdPast {
 
   /** Errors: `damaged` or `usage` for a backup that is damaged or of another cluster; `too-large`. */
   static async open(location: LogLocation, { signal, stateBytesMax }: PastOptions = {}): Promise<EtcdPast> {
-    const survey = async (path: string, name: string): Promise<PastFile | undefined> => {
+    const survey = async (source: DatabaseFile): Promise<PastFile | undefined> => {
+      const { path, name } = source;
       if (stateBytesMax !== undefined && (await readFileSize(path).catch(() => 0)) > stateBytesMax)
         throw new RaftError('too-large', `${name} has more than ${stateBytesMax} bytes.`);
-      const result = await runFileParser(path, () =>
-        readWhileUnchanged(() => surveyDatabase(location.backups !== undefined)),
-      );
-      return result && { ...result, path, name };
+      const result = await source.read((database) => surveyDatabase(database, location.backups !== undefined));
+      return result && { ...result, source, path, name };
     };
-    const [{ path: logPath }] = location.segments;
-    const databasePath = isRevisionLog(location) ? logPath : join(dirname(logPath), ETCD_DATABASE_PATH);
-    const database = await survey(databasePath, isRevisionLog(location) ? location.path : databasePath);
+    const member = openMember(location);
+    const surveyed = await survey(member.database);
+    const database = (await member.shouldUseDatabase()) ? surveyed : undefined;
     if (database === undefined && isRevisionLog(location)) throw createUnreadableFileError(location.path);
     const backups: PastFile[] = [];
-    for (const { path, name } of location.backups ?? []) {
-      const backup = await survey(path, name);
+    for (const file of member.backups) {
+      const { name } = file;
+      const backup = await survey(file);
       if (backup === undefined) throw createUnreadableFileError(name);
       const stranger = [database, ...backups].find((other) => other !== undefined && !isSameCluster(backup, other));
       if (stranger !== undefined) throw createOtherHistoryError(name, stranger.name);
@@ -264,13 +269,4 @@ function createOtherHistoryError(backup: string, other: string): RaftError {
       suggestions: [`Read the backup alone: raft log state ${quoteShellArg(backup)}`],
     },
   );
-}
-
-export function createUnreadableFileError(name: string): RaftError {
-  return new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
-    suggestions: [
-      `raft log verify ${quoteShellArg(name)}`,
-      'If etcd is running, use a copy, or etcdctl snapshot save.',
-    ],
-  });
 }

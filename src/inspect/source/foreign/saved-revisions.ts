@@ -1,10 +1,11 @@
 // Weaves the revisions that only etcd's database or a backup has into the replay of its log.
 
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { createUnreadableFileError } from '../../etcd/database-file.ts';
 import type { ChangeHistoryRequest, ReplayedEntry } from '../../replay/log-replay.ts';
 import type { ForeignEffect, TimeHint } from '../../systems/foreign-replay.ts';
 import { collectItems, throwIfHeapIsFull } from './bounded-memory.ts';
-import { createUnreadableFileError, locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
+import { locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
 import { readForeignBatches } from './read.ts';
 
 export interface ChangeEntry extends ReplayedEntry<ForeignEffect> {

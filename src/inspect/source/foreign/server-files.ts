@@ -1,11 +1,11 @@
 import { readdir } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import { toSlashPath } from '../../../lib/sys/platform/files.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { RereadValue } from '../../systems/foreign-replay.ts';
-import type { ServerFiles } from '../../systems/log-format.ts';
+import type { LogLocation, ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
 import { createUnreadableLogError } from '../read-error.ts';
 import { createFileRereader, throwIfHeapIsFull } from './bounded-memory.ts';
@@ -25,6 +25,20 @@ export function createServerFiles(directory: string, fileBytesMax: number = Numb
         if (fileBytes > fileBytesMax) throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
         return createParser(fileBytes, reread);
       }),
+  };
+}
+
+/** Like `createServerFiles` for the directory of a log. If that is on another disk, `..` is in the data directory. */
+export function createLogFiles({ segments, defaultDirectory }: LogLocation, fileBytesMax?: number): ServerFiles {
+  const log = createServerFiles(dirname(segments[0].path), fileBytesMax);
+  if (defaultDirectory === undefined) return log;
+  const others = createServerFiles(defaultDirectory, fileBytesMax);
+  const choose = (path: string) => (path.startsWith('..') ? others : log);
+  return {
+    ...others,
+    walDirectory: log.directory,
+    list: (path) => choose(path).list(path),
+    read: (path, createParser) => choose(path).read(path, createParser),
   };
 }
 

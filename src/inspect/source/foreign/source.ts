@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexerOptions } from '../../browse/log-indexer.ts';
@@ -7,18 +7,17 @@ import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
 import type { CheckedLog, ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
-import type { LogLocation, SegmentFile } from '../locate.ts';
+import { type LogLocation, resolveBesideLog, type SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import type { ReadOptions } from '../read-log.ts';
 import { toPositionJson, toProblemJson, type VerifyOptions, type VerifyProblem, type VerifyReport } from '../verify.ts';
 import { ForeignIndexer } from './indexer.ts';
-import type { LogTimes } from './log-times.ts';
-import { readLogTimes } from './log-times.ts';
+import { type LogTimes, readLogTimes } from './log-times.ts';
 import { readForeignBatches } from './read.ts';
 import { ForeignScan } from './scan.ts';
-import { createServerFiles } from './server-files.ts';
+import { createLogFiles } from './server-files.ts';
 import { ForeignTailer } from './tail.ts';
 
 /**
@@ -62,18 +61,18 @@ export class ForeignSource implements LogSource {
     const hasAllFiles = this.#format.layout === undefined || this.#location.kind === 'directory';
     const checkedLog: CheckedLog = {
       ...scanResult,
+      location: this.#location,
       hasAllFiles,
       readMembers: () => this.#readMembers(),
       readEntries: (onEntry) => new ForeignScan(this.#location, { onEntry }).readAll(),
     };
-    const directory = dirname(this.#location.segments[0].path);
-    const files = createServerFiles(directory);
+    const files = createLogFiles(this.#location);
     const { stateReports, metadata, failure, ...diagnosis } = await this.#format.diagnoseStartup(checkedLog, files);
     const ok = checkedLog.ok && failure === undefined && [...stateReports.values()].every((state) => state.ok);
     return {
       ok,
       summary: { system: this.system, metadata: { ...checkedLog.metadata, ...metadata } },
-      states: [...stateReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
+      states: [...stateReports].map(([path, state]) => ({ file: resolveBesideLog(this.#location, path), ...state })),
       failure,
       ...diagnosis,
     };
@@ -140,7 +139,7 @@ export class ForeignSource implements LogSource {
   async #readSnapshotMembers(): Promise<readonly ForeignMember[]> {
     const { layout } = this.#format;
     if (layout === undefined) return [];
-    const directory = join(dirname(this.#location.segments[0].path), layout.snapshotDirectory);
+    const directory = resolveBesideLog(this.#location, layout.snapshotDirectory);
     const files = await readdir(directory).catch(() => []);
     const newest = files
       .filter((name) => layout.parseSnapshotIndex(name) !== undefined)
@@ -155,7 +154,7 @@ export class ForeignSource implements LogSource {
 export async function* verifyForeignLog(
   location: LogLocation,
   { onProgress }: VerifyOptions = {},
-): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'readEntries' | 'hasAllFiles'>> {
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'location' | 'readMembers' | 'readEntries' | 'hasAllFiles'>> {
   const totalBytes = await readLogSize(location);
   let reportBuilder = new SegmentReportBuilder();
   const scan = new ForeignScan(location, {

@@ -170,13 +170,21 @@ export async function readStateFileKeys(
   path: string,
   needsValue: (key: string) => boolean,
   name = path,
+  onlyKey?: string,
 ): Promise<KeyState | undefined> {
-  const load = await findStateLoader(path, needsValue);
+  const load = await findStateLoader(path, needsValue, name, onlyKey);
   if (load === undefined) return undefined;
   const savedState = await load();
   if (savedState !== undefined) {
-    const { index, term, replay } = savedState;
-    return { index, term, items: replay.listItems(), objects: replay.listObjects?.(), rows: replay.snapshotRows };
+    const { index, term, replay, doubts } = savedState;
+    return {
+      index,
+      term,
+      doubts,
+      items: replay.listItems(),
+      objects: replay.listObjects?.(),
+      rows: replay.snapshotRows,
+    };
   }
   throw new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
     suggestions: [`raft log verify ${quoteShellArg(name)}`],
@@ -187,11 +195,13 @@ export async function isStateFile(path: string): Promise<boolean> {
   return (await findStateLoader(path, () => false)) !== undefined;
 }
 
-async function findStateLoader(path: string, needsValue: (key: string) => boolean) {
+async function findStateLoader(path: string, needsValue: (key: string) => boolean, name = path, onlyKey?: string) {
   const directory = findSnapshotDirectory(path);
   if (directory !== undefined) return () => loadSnapshot('.', createServerFiles(directory), needsValue);
   const format = await detectStateFormat(path);
-  if (format !== undefined) return () => runFileParser(path, (_, reread) => format.readKeys(needsValue, reread));
+  if (format !== undefined)
+    return () =>
+      runFileParser(path, (fileBytes, reread) => format.readKeys(needsValue, reread, { fileBytes, name, onlyKey }));
   return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;
 }
 

@@ -1,13 +1,14 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type {
-  CheckedLog,
-  RecordedProgress,
-  RescueDiagnosis,
-  RestorableState,
-  ServerFiles,
-  StartupDiagnosis,
+import { openMember } from '../../etcd/member.ts';
+import {
+  type CheckedLog,
+  findUnusedName,
+  type RecordedProgress,
+  type RescueDiagnosis,
+  type RestorableState,
+  type ServerFiles,
+  type StartupDiagnosis,
 } from '../log-format.ts';
-import { findUnusedName } from '../log-format.ts';
 import {
   type AdviceContext,
   chainCommands,
@@ -18,13 +19,7 @@ import {
 } from './advice/context.ts';
 import { buildProcedures, formatSalvage } from './advice/procedures.ts';
 import { formatTlsFlags } from './installation.ts';
-import {
-  ETCD_DATABASE_PATH,
-  isDatabaseMismatched,
-  type MemberFiles,
-  readMemberDatabase,
-  readMemberFiles,
-} from './member-files.ts';
+import { ETCD_DATABASE_PATH, isDatabaseMismatched, type MemberFiles, readMemberDatabase } from './member-files.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
@@ -65,7 +60,7 @@ const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 /** Predicts whether an etcd member would start, and else suggests repairs. Paths in `files` are relative to `wal`. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
   // `hasAllFiles` is false if only a single WAL file is checked. The member's other files do not matter then.
-  const memberFiles = log.hasAllFiles ? await readMemberFiles(files) : undefined;
+  const memberFiles = log.hasAllFiles ? await openMember(log.location).readStartupFiles() : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   // A log that was moved aside, such as `wal.old`, is not the one that etcd would combine with the database.

@@ -1,13 +1,13 @@
 import { sum } from '../../../lib/math.ts';
 import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
+import { decodeStoredMember } from '../../etcd/format/metadata.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import type { DatabaseDiskUsage } from '../log-format.ts';
 import { suggestCompaction } from './advice/context.ts';
 import { decodeRecord } from './history/records.ts';
 import { KeyUsageCounter } from './key-usage.ts';
-import { decodeStoredMember } from './replay/database.ts';
 
 /** Breaks down the space that an etcd database or backup uses; undefined if both bbolt meta pages are damaged. */
 export function* readEtcdDiskUsage(

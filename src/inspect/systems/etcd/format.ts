@@ -10,7 +10,7 @@ import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { ETCD_DATABASE_PATH } from './member-files.ts';
 import { checkEtcdDatabase, type EtcdDatabaseReport } from './replay/database.ts';
 import { EtcdEffectReplay } from './replay/effects.ts';
-import { readSavedKeys } from './replay/saved-keys.ts';
+import { readFileKeys } from './replay/saved-keys.ts';
 import { createEtcdWritesExtractor } from './replay/writes.ts';
 import { EtcdClock } from './request-id.ts';
 import { maskEtcdSecrets } from './secrets.ts';
@@ -30,7 +30,7 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   check: checkEtcdDatabase,
   readDiskUsage: readEtcdDiskUsage,
   findClientFlags: async (files) => formatTlsFlags(await findInstallationOfFiles(files)),
-  readKeys: readSavedKeys,
+  readKeys: readFileKeys,
   suggestRepair: (quotedPath, _, report: EtcdDatabaseReport) => suggestOtherBackup(quotedPath, report),
   suggestUsage: suggestFileRestore,
   missingLogCase: {
@@ -70,7 +70,12 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   listSavedStates: (files) => [
-    { read: (needsValue) => files.read(ETCD_DATABASE_PATH, (_, reread) => readSavedKeys(needsValue, reread)) },
+    {
+      read: (needsValue) =>
+        files.read(ETCD_DATABASE_PATH, (fileBytes, reread) =>
+          readFileKeys(needsValue, reread, { fileBytes, name: 'db' }),
+        ),
+    },
   ],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: { discardsUncommitted: true },

@@ -3,9 +3,9 @@
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import { AlarmRequest } from '../../etcd/format/messages.ts';
+import { type Alarm, createAlarm } from '../../etcd/format/metadata.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { openEtcdDatabase } from './history/records.ts';
-import { type Alarm, checkEtcdDatabase, createAlarm, type EtcdDatabaseReport } from './replay/database.ts';
+import { checkEtcdDatabase, type EtcdDatabaseReport } from './replay/database.ts';
 import { ALARM_ACTIVATE } from './replay/replay.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
 import { findLastEntryIndex, StartupWalReader } from './startup-reader.ts';
@@ -65,11 +65,8 @@ export interface StartFromSnapshot {
   readonly lastIndex: number | undefined;
 }
 
-export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
+export async function readMemberFiles(files: ServerFiles, database: MemberFiles['database']): Promise<MemberFiles> {
   const snapshotNames = await files.list(SNAP_DIRECTORY);
-  // Read the database before the WAL. etcd writes each entry to the WAL first, so in this order a running member's
-  // database never appears to be ahead of its WAL.
-  const database = await readMemberDatabase(files);
   const walNames = await listWalNames(files);
   const wal = await readWalUntilStable(files, walNames);
   const version = /^\d+\.\d+/.exec(database?.clusterVersion || wal.clusterVersion)?.[0];
@@ -117,15 +114,14 @@ export function isDatabaseMismatched({ database, wal }: Pick<MemberFiles, 'datab
   return !databaseIds.some((id) => id === wal.memberId || wal.changedMemberIds.has(id));
 }
 
-/** Like `isDatabaseMismatched`, but reads only a few pages if the database lists the member that wrote the log. */
-export async function hasMismatchedDatabase(files: ServerFiles): Promise<boolean> {
+/** Like `isDatabaseMismatched`, but reads only the head of the log if the database lists the member that wrote the log. */
+export async function hasMismatchedDatabase(files: ServerFiles, database: EtcdDatabaseReport): Promise<boolean> {
   const [name] = await listWalNames(files);
-  const database = await files.read(ETCD_DATABASE_PATH, () => openEtcdDatabase(() => {}));
-  if (name === undefined || database === undefined) return false;
+  if (name === undefined) return false;
   const head = new StartupWalReader();
   await files.read(name, (bytes) => head.read({ name, fileBytes: Math.min(bytes, WAL_HEAD_BYTES), isLast: false }));
   if (head.memberId === undefined || database.members.some(({ id }) => id === head.memberId)) return false;
-  return isDatabaseMismatched(await readMemberFiles(files));
+  return isDatabaseMismatched(await readMemberFiles(files, database));
 }
 
 async function listWalNames(files: ServerFiles): Promise<readonly string[]> {
@@ -173,10 +169,11 @@ function raisesNoSpace(alarmRequest: Uint8Array): boolean {
   );
 }
 
-/** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */
+/** Reads the database of a member without a log. Returns undefined if it is missing or empty. */
 export async function readMemberDatabase(files: ServerFiles): Promise<EtcdDatabaseReport | undefined> {
   return await files.read(ETCD_DATABASE_PATH, function* (fileBytes) {
-    return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes, false);
+    const report = fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes, false);
+    return report?.condition === 'blank' ? undefined : report;
   });
 }
 

@@ -3,16 +3,12 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { openMember } from '../../../../src/inspect/etcd/member.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
-import {
-  hasMismatchedDatabase,
-  isDatabaseMismatched,
-  readMemberFiles,
-} from '../../../../src/inspect/systems/etcd/member-files.ts';
+import { isDatabaseMismatched } from '../../../../src/inspect/systems/etcd/member-files.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
 import { requireProgram } from '../../../support/programs.ts';
@@ -288,7 +284,7 @@ describe('a database that does not list the member of its log', () => {
     await using dir = await TempDir.make();
     await dir.write(WAL, writeLog(new WalWriter().begin()).file());
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
-    return await hasMismatchedDatabase(createServerFiles(join(dir.path, 'member/wal')));
+    return (await openMember(await locateAnyLog(dir.path)).judgeDatabase()).trust === 'other-history';
   }
 
   it('is from another cluster, unless the log names one of its members', async () => {
@@ -297,7 +293,8 @@ describe('a database that does not list the member of its log', () => {
   });
 
   it('may have removed that member, or come from etcdutl backup', async () => {
-    const read = (fixture: string) => readMemberFiles(createServerFiles(join(FIXTURES, fixture, 'member/wal')));
+    const read = async (fixture: string) =>
+      await openMember(await locateAnyLog(join(FIXTURES, fixture))).readStartupFiles();
     const [{ wal }, other] = [await read('lagging/m1'), await read('kubernetes')];
     const database = requirePresent(other.database, 'a database');
     const removedMemberIds = [requirePresent(wal.memberId, 'a member ID')];
@@ -313,7 +310,7 @@ describe('a database that does not list the member of its log', () => {
     await dir.write('member/snap/db', gunzipSync(readFileSync(join(FIXTURES, 'member-removed.db.gz'))));
     const isMismatchedWith = async (memberId: bigint) => {
       await dir.write(WAL, new WalWriter().begin(memberId).put(1, 1).file());
-      return await hasMismatchedDatabase(createServerFiles(join(dir.path, 'member/wal')));
+      return (await openMember(await locateAnyLog(dir.path)).judgeDatabase()).trust === 'other-history';
     };
 
     expect([await isMismatchedWith(0xbb114f53472ef83en), await isMismatchedWith(0x1234n)]).toEqual([false, true]);

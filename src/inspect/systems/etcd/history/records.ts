@@ -1,16 +1,15 @@
 // Reads the `key` bucket of etcd's database. It has one record for each change since the last compaction, and one for
 // each key that existed then. A record's key is its revision, and its value is an mvccpb.KeyValue.
 
-import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
+import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { type BucketVisitor, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { KeyValue } from '../../../etcd/format/messages.ts';
-import type { ForeignMember } from '../../foreign-entry.ts';
-import { parseMemberAttributes } from '../describe-entry.ts';
+import { type DatabaseMetadata, decodeMetadata, METADATA_BUCKETS } from '../../../etcd/format/metadata.ts';
 import type { StoredKey } from '../replay/key-store.ts';
-import { decodeUint64BE, isTombstone } from '../replay/revisions.ts';
+import { decodeSubRevision, decodeUint64BE, isTombstone } from '../replay/revisions.ts';
 import { type BinaryKey, EMPTY_KEY, toBinaryKey } from '../request.ts';
 
 export interface KeyRecord {
@@ -25,19 +24,13 @@ export interface KeyRecord {
   readonly valueOffset: number;
 }
 
-export interface EtcdDatabase {
-  /** The index and term of the last entry applied to it. The term is 0 before etcd 3.5. */
-  readonly index: bigint;
-  readonly term: bigint;
-  /** The revision of the last compaction, which is the oldest whose state is known; 1 without a compaction. */
-  readonly firstRevision: number;
-  readonly members: readonly ForeignMember[];
+export interface EtcdDatabase extends DatabaseMetadata {
   readItems(bucket: string, onItem: (item: BoltItem) => void): ReadSteps<void>;
   /** Visits the records in the order of their revisions, and returns the last revision. */
   readRecords(onRecord: (record: KeyRecord) => void): ReadSteps<number>;
 }
 
-/** Returns undefined if both meta pages are damaged. */
+/** Returns undefined if both meta pages are damaged. Checks only the pages that it reads: see `scanEtcdDatabase`. */
 export function* openEtcdDatabase(onDamage: BucketVisitor['onDamage']): ReadSteps<EtcdDatabase | undefined> {
   const file = yield* readBuckets(onDamage);
   if (file === undefined) return undefined;
@@ -49,15 +42,11 @@ export function* openEtcdDatabase(onDamage: BucketVisitor['onDamage']): ReadStep
     };
     if (root !== undefined) yield* readBucket(root, meta, { onItems, onDamage });
   }
-  const numbers = new Map<string, number>();
-  yield* readItems('meta', ({ key, value }) => numbers.set(decodeUtf8(key), decodeUint64BE(value)));
-  const members: ForeignMember[] = [];
-  yield* readItems('members', ({ key, value }) =>
-    members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) }),
-  );
-  const firstRevision = Math.max(1, numbers.get('finishedCompactRev') ?? 0, numbers.get('scheduledCompactRev') ?? 0);
+  const smallBuckets = new Map(METADATA_BUCKETS.map((name) => [name, [] as BoltItem[]]));
+  for (const [name, items] of smallBuckets) yield* readItems(name, (item) => items.push(item));
+  const metadata = decodeMetadata(smallBuckets);
   function* readRecords(onRecord: (record: KeyRecord) => void): ReadSteps<number> {
-    let lastRevision = firstRevision;
+    let lastRevision = metadata.firstRevision;
     yield* readItems('key', ({ key, value, valueOffset }) => {
       const record = decodeRecord(key, value, valueOffset - key.length);
       lastRevision = Math.max(lastRevision, record.revision);
@@ -65,8 +54,7 @@ export function* openEtcdDatabase(onDamage: BucketVisitor['onDamage']): ReadStep
     });
     return lastRevision;
   }
-  const [index, term] = [BigInt(numbers.get('consistent_index') ?? 0), BigInt(numbers.get('term') ?? 0)];
-  return { index, term, firstRevision, members, readItems, readRecords };
+  return { ...metadata, readItems, readRecords };
 }
 
 export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offset: number): KeyRecord {
@@ -83,8 +71,7 @@ export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offs
     else reader.skip();
   }
   const [revision, bytes] = [decodeUint64BE(revisionKey), revisionKey.length + keyValue.length];
-  // The key of a record is its revision, an underscore, and its position in that revision.
-  const isFirstOfRevision = decodeUint64BE(revisionKey.subarray(9)) === 0;
+  const isFirstOfRevision = decodeSubRevision(revisionKey) === 0;
   const valueOffset = offset + revisionKey.length + stored.value.byteOffset - keyValue.byteOffset;
   return {
     revision,

@@ -1,10 +1,9 @@
 // Summarizes a database or backup of etcd, so that it can be compared with the log and with other files.
 
-import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { type BinaryKey, toKeyBytes } from '../request.ts';
-import { type EtcdDatabase, type KeyRecord, openEtcdDatabase } from './records.ts';
+import { type EtcdDatabase, type KeyRecord } from './records.ts';
 
 /** The first change of a revision. */
 export type RevisionTrace =
@@ -24,20 +23,8 @@ export interface DatabaseSurvey extends Pick<EtcdDatabase, 'index' | 'firstRevis
 /** How many of the last revisions have a trace, at least. Five log files of etcd rarely have more entries. */
 const TRACES_MIN = 500_000;
 
-/** Returns undefined if the file is damaged. */
-export function* surveyDatabase(needsFingerprints: boolean): ReadSteps<DatabaseSurvey | undefined> {
-  const found = { isDamaged: false, hasAlarm: false, hasAuthentication: false };
-  const database = yield* openEtcdDatabase(() => {
-    found.isDamaged = true;
-  });
-  if (database === undefined) return undefined;
-  yield* database.readItems('alarm', () => {
-    found.hasAlarm = true;
-  });
-  yield* database.readItems('auth', ({ key, value }) => {
-    found.hasAuthentication ||= decodeUtf8(key) === 'authEnabled' && value[0] === 1;
-  });
-  const { index, firstRevision, members } = database;
+export function* surveyDatabase(database: EtcdDatabase, needsFingerprints: boolean): ReadSteps<DatabaseSurvey> {
+  const { index, firstRevision, members, alarms, hasAuthentication } = database;
   const traces: RevisionTrace[] = [];
   const fingerprints: number[] = [];
   const leasedKeys = new Set<BinaryKey>();
@@ -49,7 +36,16 @@ export function* surveyDatabase(needsFingerprints: boolean): ReadSteps<DatabaseS
     if (stored?.lease) leasedKeys.add(key);
     else leasedKeys.delete(key);
   });
-  return found.isDamaged ? undefined : { ...found, index, firstRevision, lastRevision, members, traces, fingerprints };
+  return {
+    hasAlarm: alarms.length > 0,
+    hasAuthentication,
+    index,
+    firstRevision,
+    lastRevision,
+    members,
+    traces,
+    fingerprints,
+  };
 }
 
 function toTrace({ key, stored }: KeyRecord, hadLease: boolean): RevisionTrace {

@@ -23,17 +23,26 @@ export class RevisionCounter {
   liveKeyCount = 0;
   hasKubernetesKeys = false;
   readonly compactedRevision: number;
+  /** Describes the first changes that are missing after the last compaction. */
+  gap: string | undefined;
+  lastItem: BoltItem | undefined;
+  readonly #firstRevision: number;
+  #nextSubRevision = 0;
 
   /** Takes the revisions of the last finished and the last scheduled compaction. */
   constructor({ compacted, scheduled }: { readonly compacted: number; readonly scheduled: number }) {
     this.compactedRevision = compacted;
     this.lastRevision = Math.max(1, compacted, scheduled);
+    this.#firstRevision = this.lastRevision;
   }
 
   /** Counts a record. Returns a description of the problem if it is invalid, otherwise undefined. */
-  addRecord({ key, value, isBucket }: BoltItem): string | undefined {
+  addRecord(item: BoltItem): string | undefined {
+    const { key, value, isBucket } = item;
     if (isBucket || key.length < REVISION_KEY_BYTES || key[8] !== UNDERSCORE) return 'has a key that is not a revision';
     const revision = decodeUint64BE(key);
+    if (revision > this.#firstRevision) this.gap ??= this.#findGap(revision, decodeSubRevision(key));
+    this.lastItem = item;
     this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeKeyVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
@@ -45,6 +54,21 @@ export class RevisionCounter {
     else if (version === 1) this.liveKeyCount++;
     return undefined;
   }
+
+  /** etcd numbers its revisions, and the changes in each, consecutively. Only a compaction removes records. */
+  #findGap(revision: number, subRevision: number): string | undefined {
+    const next = this.lastRevision + 1;
+    if (revision === next + 1) return `revision ${next} is missing`;
+    if (revision > next) return `revisions ${next} to ${revision - 1} are missing`;
+    const expected = revision === next ? 0 : this.#nextSubRevision;
+    this.#nextSubRevision = subRevision + 1;
+    return subRevision === expected ? undefined : `part of revision ${revision} is missing`;
+  }
+}
+
+/** Returns the position of a change in its revision. */
+export function decodeSubRevision(recordKey: Uint8Array): number {
+  return decodeUint64BE(recordKey, 9);
 }
 
 export function isTombstone(recordKey: Uint8Array): boolean {
@@ -65,10 +89,10 @@ export function decodeKeyVersion(value: Uint8Array): number | undefined {
   return reader.isValid ? version : undefined;
 }
 
-/** Decodes the big-endian uint64 at the start of `bytes`. Returns 0 if `bytes` is missing or too short. */
-export function decodeUint64BE(bytes: Uint8Array | undefined): number {
-  if (bytes === undefined || bytes.length < 8) return 0;
+/** Decodes the big-endian uint64 at `offset`. Returns 0 if `bytes` is missing or too short. */
+export function decodeUint64BE(bytes: Uint8Array | undefined, offset = 0): number {
+  if (bytes === undefined || bytes.length < offset + 8) return 0;
   let value = 0;
-  for (let i = 0; i < 8; i++) value = value * 256 + (bytes[i] ?? 0);
+  for (let i = 0; i < 8; i++) value = value * 256 + (bytes[offset + i] ?? 0);
   return value;
 }

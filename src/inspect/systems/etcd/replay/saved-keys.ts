@@ -1,19 +1,16 @@
-import { decodeUtf8 } from '../../../../lib/bytes.ts';
-import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { AlarmMember } from '../../../etcd/format/messages.ts';
 import type { RereadValue, SavedReplay } from '../../foreign-replay.ts';
+import type { StateFileRequest } from '../../log-format.ts';
 import { GuidedReplay, PastKeyStore } from '../history/guided-replay.ts';
-import { type EtcdDatabase, openEtcdDatabase } from '../history/records.ts';
-import { type BinaryKey, toKeyBytes } from '../request.ts';
+import { type EtcdDatabase } from '../history/records.ts';
+import { type BinaryKey, toBinaryKey, toKeyBytes } from '../request.ts';
+import { describeDatabaseDamage, scanEtcdDatabase } from './database.ts';
 import { EtcdEffectReplay } from './effects.ts';
 import { AuthStore } from './permissions.ts';
 import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
-
-/** The maximum number of times that the file is read again because etcd wrote to it during the read. */
-const REREADS_MAX = 5;
 
 /** An old revision of a database. */
 export interface PastMoment {
@@ -25,34 +22,17 @@ export interface PastMoment {
 
 /**
  * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. `needsValue`
- * selects the keys whose values are needed. Returns undefined if a page is damaged, if etcd keeps writing to the file,
- * or if it has compacted `moment` away.
+ * selects the keys whose values are needed. Returns undefined if etcd has compacted `moment` away.
  */
-export function readSavedKeys(needsValue: (key: string) => boolean, reread: RereadValue, moment?: PastMoment) {
-  return readWhileUnchanged(() => readDatabase((key) => needsValue(decodeUtf8(toKeyBytes(key))), reread, moment));
-}
-
-/** Returns undefined if etcd writes to its database during each attempt. */
-export function* readWhileUnchanged<T>(read: () => ReadSteps<T>): ReadSteps<T | undefined> {
-  for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const metaBefore = yield* readBoltMeta();
-    const result = yield* readAhead(read());
-    if (metaBefore?.transactionId === (yield* readBoltMeta())?.transactionId) return result;
-  }
-  return undefined;
-}
-
-function* readDatabase(
-  needsValue: (key: BinaryKey) => boolean,
+export function* readSavedKeys(
+  database: EtcdDatabase,
+  needsValueOf: (key: string) => boolean,
   reread: RereadValue,
-  moment: PastMoment | undefined,
+  moment?: PastMoment,
 ): ReadSteps<SavedReplay | undefined> {
-  let isDamaged = false;
-  const database = yield* openEtcdDatabase(() => {
-    isDamaged = true;
-  });
+  const needsValue = (key: BinaryKey) => needsValueOf(decodeUtf8(toKeyBytes(key)));
   const { revision = Number.POSITIVE_INFINITY, index, term = 0n } = moment ?? {};
-  if (database === undefined || revision < database.firstRevision) return undefined;
+  if (revision < database.firstRevision) return undefined;
   const keys = new PastKeyStore(needsValue);
   const { permissions, settle } = yield* readSettings(database, keys);
   const guide =
@@ -67,7 +47,6 @@ function* readDatabase(
       keys.restore(record.key, record.stored);
     }
   });
-  if (isDamaged) return undefined;
   keys.revision = Math.min(revision, lastRevision);
   const applier = moment === undefined ? settle() : (guide ?? new EtcdReplay({ keys }));
   const position = moment === undefined ? database : { index: index ?? BigInt(revision), term };
@@ -100,4 +79,23 @@ function* readSettings(database: EtcdDatabase, keys: PastKeyStore) {
 /** Decodes a lease ID as a bigint, because it has up to 63 bits. */
 function decodeLeaseId(key: Uint8Array): bigint {
   return key.length < 8 ? 0n : new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0);
+}
+
+/** Loads the last state of a file that stands alone. Returns undefined if a page is damaged, or etcd keeps writing. */
+export function* readFileKeys(
+  needsValue: (key: string) => boolean,
+  reread: RereadValue,
+  { fileBytes, name, onlyKey }: StateFileRequest,
+): ReadSteps<SavedReplay | undefined> {
+  const read = (database: EtcdDatabase) =>
+    readSavedKeys(onlyKey === undefined ? database : selectKey(database, onlyKey), needsValue, reread);
+  const { report, result } = yield* scanEtcdDatabase(fileBytes, { mayBeBackup: true, read });
+  return result && { ...result, doubts: describeDatabaseDamage(name, report) };
+}
+
+function selectKey(database: EtcdDatabase, text: string): EtcdDatabase {
+  // The text of a key that is not UTF-8 does not identify it.
+  if (text.includes('\uFFFD')) return database;
+  const key = toBinaryKey(encodeUtf8(text));
+  return { ...database, readRecords: (onRecord) => database.readRecords((each) => each.key === key && onRecord(each)) };
 }

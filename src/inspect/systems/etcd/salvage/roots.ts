@@ -8,8 +8,8 @@ import type { BoltPair } from '../../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { AuthUser, StoredLease } from '../../../etcd/format/messages.ts';
+import { decodeMetadata } from '../../../etcd/format/metadata.ts';
 import { parseMemberAttributes } from '../describe-entry.ts';
-import { decodeUint64BE } from '../replay/revisions.ts';
 
 /** An older root adds little, because bbolt has reused the pages in which it differed. */
 const ROOTS_MAX = 4;
@@ -88,11 +88,7 @@ function* readRoot(pageId: number, layout: PageLayout, names: readonly BucketNam
     if (bucket?.isIntact && bucket.items.every(ITEM_CHECKS[name])) buckets.set(name, bucket.items);
   }
   if (!buckets.has('meta')) return [];
-  const readNumber = (name: string) =>
-    decodeUint64BE(buckets.get('meta')?.find(({ key }) => decodeUtf8(key) === name)?.value);
-  const finishedCompaction = readNumber('finishedCompactRev');
-  const scheduledCompaction = Math.max(finishedCompaction, readNumber('scheduledCompactRev'));
-  const index = BigInt(readNumber('consistent_index'));
+  const { index, scheduledCompaction, finishedCompaction } = decodeMetadata(buckets);
   return [{ pageId, index, scheduledCompaction, finishedCompaction, keyRoot: bucketRoots.get('key'), buckets }];
 }
 

@@ -1,0 +1,81 @@
+// A database whose last leaf is from another moment than its root has no gap. Only the log shows that damage.
+
+import { areBytesEqual } from '../../../lib/bytes.ts';
+import { readForeignBatches } from '../../source/foreign/read.ts';
+import type { EtcdDatabaseReport } from '../../systems/etcd/replay/database.ts';
+import {
+  changesAlarms,
+  changesUsers,
+  decodeEtcdRequest,
+  isKeyInRange,
+  LEASE_REVOKE_FIELD,
+  listSteps,
+} from '../../systems/etcd/request.ts';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
+import type { LogLocation } from '../../systems/log-format.ts';
+import type { DatabaseFile } from '../database-file.ts';
+
+/** How many entries before the database's index are compared with it. */
+const ENTRIES_MAX = 256;
+
+/**
+ * The entries between the one that made a database's last revision and its consistent index changed no key. So they
+ * must change none if they are applied to it again.
+ */
+export async function isLastRevisionContradicted(
+  log: LogLocation,
+  file: DatabaseFile,
+  report: EtcdDatabaseReport,
+): Promise<boolean> {
+  const suspects = listIneffectiveWrites(await readLastAppliedEntries(log, report), report);
+  const saved = suspects.length === 0 ? undefined : await file.readKeys(() => false);
+  return saved?.index === report.index && suspects.some((entry) => saved.replay.apply(entry).revision !== undefined);
+}
+
+/** Returns consecutive entries that end at the database's index, or none if the log lacks that entry. */
+async function readLastAppliedEntries(log: LogLocation, { index, term }: EtcdDatabaseReport) {
+  const firstIndex = index - BigInt(ENTRIES_MAX);
+  const start = log.segments.findLastIndex((segment) => (segment.firstIndex ?? 0n) <= firstIndex);
+  const [first = log.segments[0], ...rest] = log.segments.slice(Math.max(0, start));
+  let entries: LogEntry[] = [];
+  for await (const batch of readForeignBatches({ ...log, segments: [first, ...rest] })) {
+    for (const { item } of batch) {
+      if (item.type !== 'entry' || item.isOverwritten || item.frame.index <= firstIndex || item.frame.index > index)
+        continue;
+      if (entries.at(-1)?.index !== item.frame.index - 1n) entries = [];
+      entries.push(item.frame);
+    }
+  }
+  const last = entries.at(-1);
+  // A snapshot from the leader supersedes uncommitted entries, but leaves them in the log.
+  const isApplied = term === 0n ? index > (log.snapshotIndex ?? 0n) : last?.term === term;
+  return last?.index === index && isApplied ? entries : [];
+}
+
+/** Lists the last writes that cannot have made the last revision, and that ran with the database's settings. */
+function listIneffectiveWrites(entries: readonly LogEntry[], { lastRecord, lastRevision }: EtcdDatabaseReport) {
+  // Only a delete leaves no record of the last revision after a compaction.
+  const record = lastRecord?.revision === lastRevision ? lastRecord : undefined;
+  const mayBeCause = (step: ReturnType<typeof listSteps>[number]) =>
+    record?.stored === undefined
+      ? step.type === 'delete' && (record === undefined || isKeyInRange(record.key, step))
+      : step.type === 'put' &&
+        step.key === record.key &&
+        (step.keepsValue || areBytesEqual(step.value, record.stored.value));
+  const writes: LogEntry[] = [];
+  let mayLeasesDiffer = false;
+  for (const entry of entries.toReversed()) {
+    const request = decodeEtcdRequest(entry.command)?.operation;
+    if (request === undefined) continue;
+    const steps = listSteps(request);
+    if (steps.some(mayBeCause)) break;
+    if (request.type === 'other') {
+      if (changesUsers(request) || changesAlarms(request)) break;
+      if (request.field === LEASE_REVOKE_FIELD && record?.stored === undefined) break;
+      mayLeasesDiffer = true;
+    }
+    if (mayLeasesDiffer && steps.some((step) => step.type === 'put' && step.lease !== 0n)) continue;
+    if (steps.some(({ type }) => type === 'put' || type === 'delete')) writes.unshift(entry);
+  }
+  return writes;
+}

@@ -1,0 +1,136 @@
+// The files of one etcd member, and what each can be trusted for. Every command takes its answers from here, so that
+// none presents as certain what another rejects. Nothing is read before it is asked for.
+
+import { assert } from '../../lib/assert.ts';
+import { beginsWithEmptyState, readForeignBatches } from '../source/foreign/read.ts';
+import { createLogFiles } from '../source/foreign/server-files.ts';
+import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../source/locate.ts';
+import {
+  ETCD_DATABASE_PATH,
+  hasMismatchedDatabase,
+  type MemberFiles,
+  readMemberFiles,
+} from '../systems/etcd/member-files.ts';
+import { describeDatabaseDamage, type EtcdDatabaseReport } from '../systems/etcd/replay/database.ts';
+import type { LogLocation } from '../systems/log-format.ts';
+import { DatabaseFile } from './database-file.ts';
+import { isLastRevisionContradicted } from './history/last-revision.ts';
+
+/**
+ * What a member's database proves.
+ * - `sound`: its keys are right, and the log, if there is one, continues it.
+ * - `detached`: its keys were right once, but entries are missing between it and the log.
+ * - `other-history`: it is from another cluster than the log, or from before a restore.
+ * - `damaged`: any key may be wrong or missing.
+ * - `changing`: unknown, because etcd keeps writing to it.
+ * - `absent`: there is none, or only the blank one that a failed start leaves.
+ */
+export type DatabaseVerdict =
+  | { readonly trust: 'absent'; readonly report?: undefined }
+  | {
+      readonly trust: 'sound' | 'detached' | 'other-history' | 'damaged' | 'changing';
+      readonly report: EtcdDatabaseReport;
+    };
+
+const membersByLocation = new WeakMap<LogLocation, EtcdMember>();
+
+/** Returns the same member for the same object. To see what a running etcd has written since, pass a copy. */
+export function openMember(location: LogLocation): EtcdMember {
+  const member = membersByLocation.get(location) ?? new EtcdMember(location);
+  membersByLocation.set(location, member);
+  return member;
+}
+
+export class EtcdMember {
+  readonly location: LogLocation;
+  /** Undefined if the user named only a database or backup, which is then `database`. */
+  readonly log: LogLocation | undefined;
+  readonly database: DatabaseFile;
+  readonly backups: readonly DatabaseFile[];
+  #verdict: Promise<DatabaseVerdict> | undefined;
+  #logReach: Promise<bigint | 'database' | undefined> | undefined;
+
+  constructor(location: LogLocation) {
+    this.location = location;
+    this.log = isRevisionLog(location) ? undefined : location;
+    const path = this.log ? resolveBesideLog(location, ETCD_DATABASE_PATH) : location.segments[0].path;
+    this.database = new DatabaseFile({ path, name: this.log ? path : location.path }, this.log === undefined);
+    this.backups = (location.backups ?? []).map((backup) => new DatabaseFile(backup));
+  }
+
+  /** Call it after reading `database`, which saves a pass over the file. */
+  judgeDatabase(): Promise<DatabaseVerdict> {
+    this.#verdict ??= this.#judge();
+    return this.#verdict;
+  }
+
+  /** Whether the log alone has all history: from an empty state to the database's last entry, or to `upTo`. */
+  async isLogEnough(upTo?: bigint): Promise<boolean> {
+    this.#logReach ??= this.#measureLogReach();
+    const reach = await this.#logReach;
+    return reach === 'database' || (reach !== undefined && upTo !== undefined && upTo <= reach);
+  }
+
+  /** A damaged database is used only if the log cannot replace it. `listDoubts` then names it. */
+  async shouldUseDatabase(): Promise<boolean> {
+    const { trust } = await this.judgeDatabase();
+    return trust !== 'absent' && (trust !== 'damaged' || !(await this.isLogEnough()));
+  }
+
+  /** Returns why the keys and changes that were read from these files are unconfirmed, as sentences. */
+  async listDoubts(): Promise<readonly string[]> {
+    const doubts = (await this.shouldUseDatabase()) ? [...(await this.listDatabaseDoubts())] : [];
+    for (const backup of this.backups) doubts.push(...describeDatabaseDamage(backup.name, await backup.check()));
+    return doubts;
+  }
+
+  async listDatabaseDoubts(): Promise<readonly string[]> {
+    const { trust, report } = await this.judgeDatabase();
+    const { path } = this.location;
+    const advice = `See raft log verify ${formatLogArguments(this.location)}.`;
+    if (trust === 'other-history')
+      return [
+        `The log and the database in ${path} are from different clusters, or from before and after a restore, so this may mix their keys. ${advice}`,
+      ];
+    if (trust === 'detached')
+      return [
+        `The database in ${path} ends at entry ${report.index}, before the log begins, so the changes in between are missing. ${advice}`,
+      ];
+    return describeDatabaseDamage(this.database.name, report);
+  }
+
+  /** Returns what etcd would find at startup. */
+  async readStartupFiles(): Promise<MemberFiles> {
+    assert(this.log !== undefined, 'only a member with a log can start');
+    // etcd writes each entry to the WAL first, so in this order a running member's database is never ahead of its WAL.
+    const { report } = await this.judgeDatabase();
+    return await readMemberFiles(createLogFiles(this.log), report);
+  }
+
+  async #judge(): Promise<DatabaseVerdict> {
+    const { log, database } = this;
+    const report = await database.check();
+    if (report === undefined) return { trust: 'absent' };
+    if (report.condition === 'blank') return log ? { trust: 'absent' } : { trust: 'damaged', report };
+    if (log && (await hasMismatchedDatabase(createLogFiles(log), report))) return { trust: 'other-history', report };
+    // One file of a log does not show where the log begins, or which of its entries were replaced.
+    if (log?.kind !== 'directory' || report.condition !== 'sound') return { trust: report.condition, report };
+    if (report.index + 1n < (log.segments[0].firstIndex ?? 0n)) return { trust: 'detached', report };
+    if (!(await isLastRevisionContradicted(log, database, report))) return { trust: 'sound', report };
+    const problem = `it ends with revision ${report.lastRevision}, which is not the last write in the log up to entry ${report.index}`;
+    const problems = [problem, ...report.problems];
+    return { trust: 'damaged', report: { ...report, ok: false, isReadable: false, condition: 'damaged', problems } };
+  }
+
+  /** Returns how far the log leads from an empty state without a gap; undefined if it does not begin with one. */
+  async #measureLogReach(): Promise<bigint | 'database' | undefined> {
+    if (this.log === undefined || !(await beginsWithEmptyState(this.log))) return undefined;
+    const databaseIndex = (await this.database.peek())?.index ?? 0n;
+    let lastIndex = 0n;
+    for await (const batch of readForeignBatches(this.log)) {
+      for (const { item } of batch) if (item.type === 'entry' && item.frame.index === lastIndex + 1n) lastIndex++;
+      if (lastIndex >= databaseIndex) return 'database';
+    }
+    return lastIndex;
+  }
+}
