@@ -1,16 +1,10 @@
 // A database whose last leaf is from another moment than its root has no gap. Only the log shows that damage.
 
+import { RaftRequest } from '../format/messages.ts';
 import { areBytesEqual } from '../../../lib/bytes.ts';
 import { readForeignBatches } from '../../source/foreign/read.ts';
 import type { EtcdDatabaseReport } from '../../systems/etcd/replay/database.ts';
-import {
-  changesAlarms,
-  changesUsers,
-  decodeEtcdRequest,
-  isKeyInRange,
-  LEASE_REVOKE_FIELD,
-  listSteps,
-} from '../../systems/etcd/request.ts';
+import { changesAlarms, changesUsers, decodeEtcdRequest, isKeyInRange, listSteps } from '../../systems/etcd/request.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { LogLocation } from '../../systems/log-format.ts';
 import type { DatabaseFile } from '../database-file.ts';
@@ -71,7 +65,7 @@ function listIneffectiveWrites(entries: readonly LogEntry[], { lastRecord, lastR
     if (steps.some(mayBeCause)) break;
     if (request.type === 'other') {
       if (changesUsers(request) || changesAlarms(request)) break;
-      if (request.field === LEASE_REVOKE_FIELD && record?.stored === undefined) break;
+      if (request.field === RaftRequest.leaseRevoke && record?.stored === undefined) break;
       mayLeasesDiffer = true;
     }
     if (mayLeasesDiffer && steps.some((step) => step.type === 'put' && step.lease !== 0n)) continue;
