@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, closeSync, createReadStream, openSync, writeFileSync, writeSync } from 'node:fs';
 import { type BoltPair, encodeBoltFile } from '../src/logfmt/containers/bbolt-writer.ts';
-import { encodeProtoField } from '../src/logfmt/replace-fields.ts';
 
 const DELETIONS = 20;
 const NAMESPACES = 100;
@@ -14,7 +13,6 @@ export const EXISTING_KEY = nameObject(0).key;
 
 /** The deletions come last. `isCompacted` puts a compaction just before them. */
 export async function writeKubernetesBackup(path: string, objects: number, isCompacted: boolean): Promise<void> {
-  const toPair = (key: string, value: string | Uint8Array) => ({ key: Buffer.from(key), value: Buffer.from(value) });
   const compactions = isCompacted ? ['finishedCompactRev', 'scheduledCompactRev'] : [];
   const meta = [
     toPair('consistent_index', encodeUint64(objects + DELETIONS + 4)),
@@ -45,10 +43,10 @@ function* encodeRecords(objects: number): Generator<BoltPair> {
   let revision = 2;
   for (let i = 0; i < objects; i++, revision++) {
     const value = encodeMessage({ 1: nameObject(i).key, 2: revision, 3: revision, 4: 1, 5: encodeConfigMap(i) });
-    yield { key: encodeRevision(revision), value };
+    yield toPair(encodeRevision(revision), value);
   }
   for (let i = 1; i < objects; i += Math.ceil(objects / DELETIONS), revision++)
-    yield { key: encodeRevision(revision, 't'), value: encodeMessage({ 1: nameObject(i).key }) };
+    yield toPair(`${encodeRevision(revision)}t`, encodeMessage({ 1: nameObject(i).key }));
 }
 
 function nameObject(number: number) {
@@ -57,7 +55,7 @@ function nameObject(number: number) {
 }
 
 /** Encodes the object as the API server stores it after `kubectl create`. */
-function encodeConfigMap(number: number): Uint8Array {
+function encodeConfigMap(number: number): string {
   const { namespace, name } = nameObject(number);
   const uid = `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`;
   const time = encodeMessage({ 1: START_SECONDS + Math.floor(number / 10), 2: 0 });
@@ -74,23 +72,34 @@ function encodeConfigMap(number: number): Uint8Array {
   const metadata = encodeMessage({ 1: name, 2: '', 3: namespace, 4: '', 5: uid, 6: '', 7: 0, 8: time, 17: manager });
   const object = encodeMessage({ 1: metadata, 2: encodeMessage({ 1: 'config', 2: ''.padEnd(690, `${name} `) }) });
   const type = encodeMessage({ 1: 'v1', 2: 'ConfigMap' });
-  return Buffer.concat([Buffer.from('k8s\0'), encodeMessage({ 1: type, 2: object, 3: '', 4: '' })]);
+  return `k8s\0${encodeMessage({ 1: type, 2: object, 3: '', 4: '' })}`;
 }
 
-function encodeMessage(fields: Record<number, string | number | Uint8Array>): Uint8Array {
-  return Buffer.concat(
-    Object.entries(fields).map(([field, value]) =>
-      encodeProtoField(Number(field), typeof value === 'number' ? BigInt(value) : Buffer.from(value)),
-    ),
-  );
+/** Returns protobuf with one character for each byte, because joining strings is much faster than joining arrays. */
+function encodeMessage(fields: Record<number, string | number>): string {
+  let message = '';
+  for (const [field, value] of Object.entries(fields))
+    message +=
+      typeof value === 'number'
+        ? encodeVarint(8 * Number(field)) + encodeVarint(value)
+        : encodeVarint(8 * Number(field) + 2) + encodeVarint(value.length) + value;
+  return message;
 }
 
-function encodeRevision(revision: number, marker = ''): Uint8Array {
-  return Buffer.concat([encodeUint64(revision), Buffer.from('_'), encodeUint64(0), Buffer.from(marker)]);
+function encodeVarint(value: number): string {
+  return value < 128
+    ? String.fromCharCode(value)
+    : String.fromCharCode(128 + (value % 128)) + encodeVarint(value >>> 7);
 }
 
-function encodeUint64(value: number): Uint8Array {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigUInt64BE(BigInt(value));
-  return bytes;
+function encodeRevision(revision: number): string {
+  return `${encodeUint64(revision)}_${encodeUint64(0)}`;
+}
+
+function encodeUint64(value: number): string {
+  return Buffer.from(value.toString(16).padStart(16, '0'), 'hex').toString('latin1');
+}
+
+function toPair(key: string, value: string): BoltPair {
+  return { key: Buffer.from(key, 'latin1'), value: Buffer.from(value, 'latin1') };
 }
