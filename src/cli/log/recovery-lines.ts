@@ -1,6 +1,6 @@
 // The advice of `raft log diff`: how to examine or repair the damaged logs, and how to recover if the quorum is lost.
 
-import type { RecoveryChoice } from '../../inspect/report/recovery-source.ts';
+import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** `onlyLog` is the argument of `--alone`. */

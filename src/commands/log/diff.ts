@@ -23,7 +23,7 @@ import {
   chooseRecoverySource,
   type ExaminedLog,
   examineLog,
-  hasEtcdDatabase,
+  findPlannerWithoutLog,
 } from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
@@ -199,7 +199,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     }
     const [failure] = logs.length < 2 ? failures.values() : [];
     const namesWithoutLog = [...failures.keys()];
-    if (failure !== undefined && !namesWithoutLog.some(hasEtcdDatabase)) throw failure;
+    if (failure !== undefined && findPlannerWithoutLog(namesWithoutLog) === undefined) throw failure;
     if (failure !== undefined) return { logs, namesWithoutLog, failure };
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
     return { logs, namesWithoutLog };

@@ -6,9 +6,9 @@ import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatPayloadPreview, type OutputRowOptions } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
+import type { Survivor } from '../model/recovery.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { Survivor } from '../systems/hashicorp/startup/peers-recovery.ts';
 import {
   type ComparedLog,
   computeStandings,

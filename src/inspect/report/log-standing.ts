@@ -2,7 +2,7 @@
 
 import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import type { Survivor } from '../systems/hashicorp/startup/peers-recovery.ts';
+import { type Candidate, isNewerPosition, type Survivor } from '../model/recovery.ts';
 
 /** Consecutive entries of one term, from index `from` to `to`, inclusive. */
 export interface TermRun {
@@ -30,7 +30,7 @@ export interface LogStanding {
    * - `diverged`: the newest log has different entries at some of its indexes.
    * - `unknown`: the log has no entries, or ends before the newest log starts.
    */
-  readonly standing: 'newest' | 'behind' | 'diverged' | 'unknown';
+  readonly standing: Candidate['standing'];
   /** The last index up to which this log matches the newest log; null if there is none. */
   readonly agreesThrough: string | null;
   /** Null unless this log has diverged. */
@@ -100,12 +100,6 @@ export function maySplitFrom(newest: ComparedLog, other: ComparedLog): boolean {
   if (findLastSharedIndex(termRuns, otherRuns) !== undefined || first.index > otherLast.index + 1n) return false;
   // A recovery empties the log, so the logs share nothing. Only the state from which it began can be compared.
   return state === undefined || state.index > first.index || isNewerPosition(otherLast, state);
-}
-
-/** Whether `one` is more up to date than `other` (§5.4.1). Undefined stands for an empty log. */
-export function isNewerPosition(one: Position | undefined, other: Position | undefined): boolean {
-  if (one === undefined || other === undefined) return one !== undefined;
-  return one.term === other.term ? one.index > other.index : one.term > other.term;
 }
 
 function computeStanding(

@@ -2,6 +2,7 @@
 
 import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
 import type { LogMetadata } from '../model/metadata.ts';
+import type { PlanRecovery, Survivor } from '../model/recovery.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
 import type { PrefixOptions } from '../report/tally.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
@@ -21,6 +22,15 @@ export interface VerifyOutcome extends Omit<StartupDiagnosis, 'stateReports' | '
   readonly summary?: ForeignLogMetadata;
   /** The reports for the databases next to the log, as `raft log verify --json` prints them. */
   readonly states?: readonly StateFileReport[];
+}
+
+/** What a recovery needs to know about a server, apart from its entries. */
+export interface ServerExamination {
+  /** The result of `raft log verify`, if the plan depends on it. */
+  readonly outcome?: VerifyOutcome;
+  readonly survivor?: Survivor | undefined;
+  /** Undefined if no cluster can be recovered from these files. */
+  readonly planRecovery?: PlanRecovery;
 }
 
 /** The result of checking one database, snapshot or backup file. */
@@ -66,6 +76,7 @@ export interface LogSource extends ReplaySource {
   measureDiskUsage(onProgress?: OnProgress, options?: PrefixOptions): Promise<DiskUsageReport | undefined>;
   /** Yields a report for each file, then returns the overall result. */
   verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome>;
+  examineServer(options?: VerifyOptions): Promise<ServerExamination>;
   createIndexer(options?: IndexerOptions): Indexer;
   createTailer(): LogTailer;
   /** Estimates when entries were written. Returns undefined if the log format records times itself. */

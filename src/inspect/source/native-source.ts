@@ -5,13 +5,14 @@ import { OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import { type IndexerOptions, LogIndexer } from '../browse/log-indexer.ts';
 import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
+import { planNativeRecovery } from '../log/plan-recovery.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/native-replay.ts';
 import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../systems/foreign-entry.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { LogOrigin, LogSource, VerifyOutcome } from './log-source.ts';
+import type { LogOrigin, LogSource, ServerExamination, VerifyOutcome } from './log-source.ts';
 import { NativeTailer } from './native-tailer.ts';
 import { readLogIdentity } from './node-identity.ts';
 import { hasSnapshotBeforeLog, type ReadOptions, readLog } from './read-log.ts';
@@ -75,6 +76,10 @@ export class NativeSource implements LogSource {
     const isInUse = directory !== undefined && !basename(resolve(directory)).startsWith(OLD_DATA_PREFIX);
     const advice = location.kind === 'directory' && isInUse ? [healingNote] : [];
     return { ok, advice: isRepairable ? [...advice, repairCommand] : [] };
+  }
+
+  async examineServer(): Promise<ServerExamination> {
+    return getDataDirectory(this.#location) === undefined ? {} : { planRecovery: planNativeRecovery };
   }
 
   createIndexer(options?: IndexerOptions): LogIndexer {

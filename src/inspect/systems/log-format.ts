@@ -5,6 +5,7 @@ import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
 import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
+import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recovery.ts';
 import type { PrefixOptions } from '../report/tally.ts';
 import type { KeyUsage } from './etcd/key-usage.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
@@ -128,16 +129,8 @@ export interface StateReport {
   readonly problems: readonly string[];
 }
 
-/** An intact database from which a new cluster can be bootstrapped, whatever is wrong with the log. */
-export interface RestorableState {
-  /** The index of the last entry applied to the database. */
-  readonly appliedIndex: bigint;
-  /** The shell commands and comments that restore it, one per line. */
-  readonly commands: readonly string[];
-}
-
 /** Whether a server would start on its files, and what its operator should do if not. */
-export interface StartupDiagnosis {
+export interface StartupDiagnosis extends RecoveryDiagnosis {
   /** The reports of the databases and snapshots that were checked, by path. */
   readonly stateReports: ReadonlyMap<string, StateReport>;
   /** Metadata that the log lacks and the other files have, such as the servers in a snapshot. */
@@ -152,22 +145,6 @@ export interface StartupDiagnosis {
   readonly notChecked?: readonly string[] | undefined;
   /** Lines of advice: the system's own commands, and manual steps. */
   readonly advice: readonly string[];
-  /** A database that can still be restored. Set only if the server's files have a problem. */
-  readonly restorable?: RestorableState | undefined;
-  /** Set if the server's own data is good: the last entry that it keeps as the only member, and the commands for that. */
-  readonly asOnlyMember?: RestorableState | undefined;
-  readonly isLearner?: boolean;
-  /** What etcd's database records, even if it is damaged. Undefined if there is no database. */
-  readonly recorded?: RecordedProgress | undefined;
-  /** Returns the steps that recover the most from a damaged server, together with the data directories of others. */
-  readonly suggestRescue?: ((otherQuotedPaths: readonly string[]) => readonly string[]) | undefined;
-}
-
-export interface RecordedProgress {
-  /** The last entry that the database has applied; undefined if damage hides it. */
-  readonly appliedIndex: bigint | undefined;
-  /** Sorted. Empty if damage may hide some of them. */
-  readonly memberIds: readonly string[];
 }
 
 export interface DatabaseDiskUsage {
@@ -230,16 +207,8 @@ export interface MissingLogCase {
   readonly isSafeToStart?: true;
   /** Returns lines of advice. Paths in `files` are relative to the directory of `file`. */
   suggestRecovery(files: ServerFiles): readonly string[] | Promise<readonly string[]>;
-  diagnoseState?(files: ServerFiles): Promise<RescueDiagnosis>;
-}
-
-/** What can be recovered from a server that cannot start. */
-export type RescueDiagnosis = Pick<StartupDiagnosis, 'recorded' | 'restorable' | 'suggestRescue'>;
-
-/** How to restart a cluster from one server's data after a majority is lost. */
-export interface QuorumLossRecovery {
-  /** What happens to entries that this server does not know to be committed: true discards them, false commits them. */
-  readonly discardsUncommitted: boolean;
+  /** Set if a cluster can be recovered from `file` alone. */
+  readonly planRecovery?: PlanRecovery;
 }
 
 /** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
@@ -285,8 +254,13 @@ export interface ForeignFormat {
   listSavedStates(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
   /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
   readonly formatValue?: (value: Uint8Array) => string | undefined;
-  /** Not defined for hashicorp/raft, whose recovery depends on the files of all servers. */
-  readonly quorumLossRecovery?: QuorumLossRecovery;
+  readonly planRecovery: PlanRecovery;
+  /** Defined if a saved state beside the log can replace it, and so counts in a comparison of servers. */
+  readonly survivor?: {
+    /** The directory of `files`, relative to the log directory. */
+    readonly directory: string;
+    read(files: ServerFiles, log?: LogMetadata): Promise<Survivor>;
+  };
   /** Checks the log against the server's other files, and predicts whether the server would start. */
   diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
 }

@@ -9,7 +9,7 @@ import type { ForeignMember, WritesExtractor } from '../../systems/foreign-entry
 import type { CheckedLog, ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import { type LogLocation, resolveBesideLog, type SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
-import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
+import type { DiskUsageReport, LogOrigin, LogSource, ServerExamination, VerifyOutcome } from '../log-source.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import type { ReadOptions } from '../read-log.ts';
 import { toPositionJson, toProblemJson, type VerifyOptions, type VerifyProblem, type VerifyReport } from '../verify.ts';
@@ -76,6 +76,21 @@ export class ForeignSource implements LogSource {
       failure,
       ...diagnosis,
     };
+  }
+
+  /** Checks all files, because an intact log can lie next to a damaged or a newer saved state. */
+  async examineServer(options?: VerifyOptions): Promise<ServerExamination> {
+    const reports = this.verify(options);
+    let step = await reports.next();
+    while (step.done !== true) step = await reports.next();
+    const outcome = step.value;
+    const [{ path, name }] = this.#location.segments;
+    const { fileName, survivor, planRecovery } = this.#format;
+    // The files beside a renamed copy of a log, or beside one of its segments, may not match it.
+    const isInPlace = this.#location.kind === 'directory' || name === fileName;
+    if (survivor === undefined || !isInPlace) return { outcome, planRecovery };
+    const files = createServerFiles(join(dirname(path), survivor.directory));
+    return { outcome, planRecovery, survivor: await survivor.read(files, outcome.summary?.metadata) };
   }
 
   createIndexer(options?: IndexerOptions): ForeignIndexer {

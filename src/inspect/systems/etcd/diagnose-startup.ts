@@ -1,14 +1,7 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { openMember } from '../../etcd/member.ts';
-import {
-  type CheckedLog,
-  findUnusedName,
-  type RecordedProgress,
-  type RescueDiagnosis,
-  type RestorableState,
-  type ServerFiles,
-  type StartupDiagnosis,
-} from '../log-format.ts';
+import type { RecordedProgress, RecoveryDiagnosis, RestorableState } from '../../model/recovery.ts';
+import { type CheckedLog, findUnusedName, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import {
   type AdviceContext,
   chainCommands,
@@ -29,7 +22,7 @@ const MISSING_DATABASE_WARNING =
 const UNLISTED_MEMBER_WARNING =
   'member/snap/db does not list this member. If it comes from another cluster, etcd would serve the wrong keys.';
 
-export const WAL_DIRECTORY_WARNING =
+const WAL_DIRECTORY_WARNING =
   'If etcd runs with --wal-dir, its log is there, and the member may be healthy: run raft again with --wal-dir DIR. The rest applies only if the log is lost.';
 
 const RESCUE_INTRO = 'If quorum is permanently lost, stop them all and';
@@ -174,7 +167,7 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
 }
 
 /** Returns how to restore or salvage the database of a member that has no WAL. */
-export async function diagnoseDatabaseWithoutWal(files: ServerFiles): Promise<RescueDiagnosis> {
+export async function diagnoseDatabaseWithoutWal(files: ServerFiles): Promise<RecoveryDiagnosis> {
   const context = await collectAdviceContext(undefined, files, await readMemberDatabase(files));
   return {
     recorded: getRecordedProgress(context),

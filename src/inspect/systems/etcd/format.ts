@@ -1,8 +1,9 @@
 // Tells the log inspector how to read etcd's write-ahead log and its database.
 
+import { planEtcdRecovery } from '../../etcd/startup/plan-recovery.ts';
 import type { ForeignFormat, StateFormat } from '../log-format.ts';
 import { suggestFileRestore, suggestOtherBackup } from './advice/procedures.ts';
-import { diagnoseDatabaseWithoutWal, diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
+import { diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
 import { findInstallationOfFiles, formatTlsFlags } from './installation.ts';
@@ -36,7 +37,7 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   missingLogCase: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
-    diagnoseState: diagnoseDatabaseWithoutWal,
+    planRecovery: planEtcdRecovery,
   },
 };
 
@@ -78,7 +79,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
     },
   ],
   formatValue: formatKubernetesValue,
-  quorumLossRecovery: { discardsUncommitted: true },
+  planRecovery: planEtcdRecovery,
   diagnoseStartup: diagnoseEtcdStartup,
 };
 

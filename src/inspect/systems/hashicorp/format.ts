@@ -1,5 +1,6 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
+import { planHashicorpRecovery } from '../../hashicorp/startup/plan-recovery.ts';
 import {
   type EntryWrites,
   type KeyWrite,
@@ -16,6 +17,7 @@ import { listSavedStates } from './saved-states.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
 import { parseSnapshotIndex } from './snapshots.ts';
 import { diagnoseHashicorpStartup } from './startup/diagnose-startup.ts';
+import { readSurvivor } from './startup/peers-recovery.ts';
 import { VAULT_STATE } from './vault/database.ts';
 import { findWalOpenFailure } from './wal/catalog.ts';
 import { decodeRaftWalEntry } from './wal/entry.ts';
@@ -52,6 +54,8 @@ export const RAFT_BOLTDB: ForeignFormat = {
   }),
   listSavedStates: async (files) => await listSavedStates('.', files),
   database: { path: '../vault.db', format: VAULT_STATE },
+  survivor: { directory: '.', read: readSurvivor },
+  planRecovery: (candidates, withoutLog) => planHashicorpRecovery(candidates, withoutLog, { isWal: false }),
   diagnoseStartup: (log, files) =>
     diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
@@ -80,6 +84,8 @@ export const RAFT_WAL: ForeignFormat = {
   }),
   listSavedStates: async (files) => await listSavedStates('..', files),
   database: { path: '../../vault.db', format: VAULT_STATE },
+  survivor: { directory: '..', read: readSurvivor },
+  planRecovery: (candidates, withoutLog) => planHashicorpRecovery(candidates, withoutLog, { isWal: true }),
   diagnoseStartup: async (log, files) =>
     await diagnoseHashicorpStartup(log, files, {
       raftDirectory: '..',

@@ -1,20 +1,12 @@
 // Recovers a cluster of Consul, Nomad or Vault from the one server that `raft log diff` has chosen.
 
-import type { Position } from '../../../../logfmt/frame.ts';
-import type { LogMetadata, Peer } from '../../../model/metadata.ts';
+import type { LogMetadata } from '../../../model/metadata.ts';
+import type { Survivor } from '../../../model/recovery.ts';
 import type { ServerFiles } from '../../log-format.ts';
 import { checkSnapshots } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
-import { findQuotedDataDirectory, type ServerDetails, suggestPeersFile } from './advice.ts';
+import { findQuotedDataDirectory, suggestPeersFile } from './advice.ts';
 import { readNodeId } from './member-files.ts';
-
-/** What the files beside a log show about its server. */
-export interface Survivor extends Pick<ServerDetails, 'id' | 'dataDirectory' | 'existingFileNames'> {
-  /** The last entry in its newest intact snapshot or in `vault.db`. */
-  readonly state: Position | undefined;
-  /** The servers of its last configuration. */
-  readonly peers: readonly Peer[];
-}
 
 /** Paths in `files` are relative to the `raft` directory. */
 export async function readSurvivor(files: ServerFiles, log: LogMetadata = {}): Promise<Survivor> {
