@@ -1,15 +1,13 @@
-import { existsSync, statSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { chooseLog, chooseLogs, listLogs } from '../../cli/log/choose-log.ts';
+import { chooseLog } from '../../cli/log/choose-log.ts';
+import { type ComparedLogs, openComparedLogs } from '../../cli/log/compared-logs.ts';
 import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-import { findLocalCluster, resolveLogPath } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { separateCommandBlocks } from '../../cli/log/log-lines.ts';
@@ -17,21 +15,14 @@ import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { renderRecovery } from '../../cli/log/recovery-lines.ts';
 import { MemberHistory } from '../../inspect/entry/members.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
+import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
 import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/report/diff.ts';
 import { diffKeys } from '../../inspect/report/key-diff.ts';
-import {
-  chooseRecoverySource,
-  type ExaminedLog,
-  examineLog,
-  findPlannerWithoutLog,
-} from '../../inspect/report/recovery-source.ts';
-import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
+import { chooseRecoverySource, type ExaminedLog, examineLog } from '../../inspect/report/recovery-source.ts';
 import { loadServerNames } from '../../inspect/source/foreign/server-names.ts';
-import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
-import { createUsageError, getExitCode, RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, getExitCode, RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogDiff extends LogCommand {
   static override summary = 'Compare the logs of several members, or the keys of two states.';
@@ -91,42 +82,26 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogDiff);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
-    const given = argv.length > 1 ? argv.map(String) : [args.logs];
-    const request = { command: 'raft log diff --alone', flags, note: this.note };
-    // An installed server has only one log, which is too few without --alone.
-    const findNames = (name?: string) => (flags.alone ? chooseLogs(name, request) : listLogs(name, flags.dir));
-    const names = (await Promise.all(given.map(findNames))).flat();
-    const [firstName = ''] = names;
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
-    if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
-    if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
-      const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
-      const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
-      if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
-        throw createUsageError(`${firstName} does not exist.`, examples);
-      if (names.length === 1)
-        examples.push(`raft log diff ${quoteShellArg(firstName)} --alone   # if no other member is left`);
-      throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
-    }
-    if (new Set(names).size < names.length)
-      throw createUsageError('The same log was given twice.', ['Name each log once.']);
-    const { logs, namesWithoutLog, failure } = await this.#findLogs(names, flags.dir);
-    const locations = logs.map(({ location }) => location);
-    // A log file does not show whether the member's other files are intact, or whether it was removed.
-    if (flags.alone && !isDirectory(await resolveLogPath(firstName, flags.dir)))
-      throw createUsageError('--alone needs a data directory, not a file.');
-    await throwIfDifferentPrograms(locations);
-    await throwIfDifferentClusters(locations);
+    const requireLog = (name: string) => this.requireLog(name, flags.dir);
+    const given = argv.length > 1 ? argv.map(String) : [args.logs];
+    const compared = await openComparedLogs(given, { flags, note: this.note, requireLog });
     const masker = this.createMasker(flags);
     const servers: ExaminedLog[] = [];
-    for (const log of logs) servers.push(await withThroughputBar('Checking', (bar) => examineLog(log, bar.update)));
+    for (const log of compared.logs)
+      servers.push(await withThroughputBar('Checking', (bar) => examineLog(log, bar.update)));
     const summary = await this.#compare(servers, flags.entries ? masker : undefined);
     this.warnIfSecretsShown(flags, masker);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
-    const recoveryChoice = await chooseRecoverySource(servers, summary, namesWithoutLog);
-    const nextSteps = renderRecovery(recoveryChoice, flags.alone ? firstName : undefined);
+    await this.#printSummary(compared, summary, await chooseRecoverySource(servers, summary, compared.namesWithoutLog));
+  }
+
+  async #printSummary(compared: ComparedLogs, summary: DiffSummary, recoveryChoice: RecoveryChoice): Promise<void> {
+    const { logs, namesWithoutLog, failure, onlyName } = compared;
+    const isAlone = onlyName !== undefined;
+    const nextSteps = renderRecovery(recoveryChoice, onlyName);
     if (failure !== undefined && nextSteps.length === 0) throw failure;
-    const suggestions = flags.alone ? [ALONE_WARNING, ...nextSteps] : nextSteps;
+    const suggestions = isAlone ? [ALONE_WARNING, ...nextSteps] : nextSteps;
     if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions });
     const json = {
       // The summary, plus the deprecated keys that scripts may still read.
@@ -139,7 +114,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const advice = steps.length === 0 ? [] : ['', ...steps];
     this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
     const needsRescue = json.continueWith === null || json.continueWith.isRestore === true;
-    const failureCode = flags.alone && needsRescue ? 'damaged' : findFailureCode(summary);
+    const failureCode = isAlone && needsRescue ? 'damaged' : findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }
 
@@ -182,28 +157,6 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       }
     });
   }
-
-  /** Locates the named logs. Skips directories without a usable log, but fails if fewer than two logs then remain. */
-  async #findLogs(names: readonly string[], dir: string | undefined): Promise<FoundLogs> {
-    const logs: NamedLog[] = [];
-    const failures = new Map<string, RaftError>();
-    for (const name of names) {
-      try {
-        logs.push({ name, ...(await this.requireLog(name, dir)) });
-      } catch (error) {
-        const failure = toRaftError(error);
-        const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
-        if (!hasNoLog || !isDirectory(await resolveLogPath(name, dir))) throw error;
-        failures.set(name, failure);
-      }
-    }
-    const [failure] = logs.length < 2 ? failures.values() : [];
-    const namesWithoutLog = [...failures.keys()];
-    if (failure !== undefined && findPlannerWithoutLog(namesWithoutLog) === undefined) throw failure;
-    if (failure !== undefined) return { logs, namesWithoutLog, failure };
-    for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
-    return { logs, namesWithoutLog };
-  }
 }
 
 interface KeysFlags {
@@ -212,18 +165,6 @@ interface KeysFlags {
   readonly dir?: string | undefined;
   readonly secrets?: boolean;
   readonly mask: boolean;
-}
-
-interface FoundLogs {
-  readonly logs: readonly NamedLog[];
-  /** The arguments that name a directory without a usable log. */
-  readonly namesWithoutLog: readonly string[];
-  /** Set if there are too few logs to compare, but a database of etcd may still allow a recovery. */
-  readonly failure?: RaftError;
-}
-
-function isDirectory(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
 function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {
