@@ -106,17 +106,18 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
 /** Offers no recovery: the files do not show which of the two belongs here, and the wrong one has the wrong keys. */
 async function diagnoseMismatchedDatabase(files: ServerFiles): Promise<Omit<StartupDiagnosis, 'stateReports'>> {
   const directory = quoteShellArg(files.absoluteDirectory.replace(/\/wal$/, ''));
+  const wal = files.walDirectory === undefined ? `${directory}/wal` : quoteShellArg(files.walDirectory);
   const takenNames = await files.list('..');
   const [otherDatabase, otherLog] = ['db.other', 'wal.other'].map(
     (name) => `${directory}/${findUnusedName(name, takenNames)}`,
   );
   const advice = [
     'Its database has no member in common with its log: one of them is from another cluster, or from before a restore.',
-    `See whose log it is with \`raft log inspect ${directory}/wal\`. If it is this member's, stop etcd, move the database aside, and run raft again:`,
+    `See whose log it is with \`raft log inspect ${wal}\`. If it is this member's, stop etcd, move the database aside, and run raft again:`,
     `  mv ${directory}/snap/db ${otherDatabase}`,
     `If the cluster was restored from that database, and raft proposes a salvage, add --backup ${otherDatabase}.`,
     "Only if the log is another cluster's, move it aside instead. That drops its writes:",
-    `  mv ${directory}/wal ${otherLog}`,
+    `  mv ${wal} ${otherLog}`,
   ];
   return {
     failure: 'Do not start etcd: it could serve the wrong keys.',
@@ -252,7 +253,7 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
     ...indent(rebuild),
   ];
   if (context.members.length === 1) return rebuildSteps;
-  const diffCommand = `\`raft log diff --alone ${context.dataDirectory}\``;
+  const diffCommand = `\`raft log diff --alone ${context.logArguments}\``;
   // Without a quorum, a rebuild stops at the log's commit index, while a salvage keeps what the database had applied.
   return (database?.consistentIndex ?? 0) > context.commitIndex
     ? [
@@ -299,7 +300,7 @@ function suggestFreeingSpace({
   members,
   database,
   installation,
-  dataDirectory,
+  logArguments,
 }: AdviceContext): readonly string[] {
   const revision = String(database?.metadata.revision ?? 1);
   // Prefer this member, because the others may be lost.
@@ -310,7 +311,7 @@ function suggestFreeingSpace({
     ? [[], '']
     : [chainCommands([backup, compact]), ', which deletes the old revisions of all keys,'];
   return [
-    ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${dataDirectory}\`.`]),
+    ...(isAlone ? [] : [`If quorum is permanently lost, first run \`raft log diff --alone ${logArguments}\`.`]),
     `Start etcd${isAlone ? '' : ', and wait for a quorum'}. Then free space${loss} and clear the alarm:`,
     // `compact` fails if it has been done before, and `defrag` if any member is down or a learner. Neither stops the rest.
     ...indent([...compaction, defrag, disarm]),
@@ -333,7 +334,7 @@ function indent(lines: readonly string[]): readonly string[] {
 /** Returns a failure if `wal` and `snap` are outside `member`, where etcd does not look for them. */
 async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | undefined> {
   const directory = MISPLACED_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
-  if (directory === undefined) return undefined;
+  if (directory === undefined || files.walDirectory !== undefined) return undefined;
   const quotedPath = quoteShellArg(directory);
   return {
     text: `With ${quotedPath} as its data directory, etcd would start empty: it looks for wal and snap in ${quotedPath}/member.`,

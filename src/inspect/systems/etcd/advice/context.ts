@@ -1,6 +1,7 @@
 // Collects what the suggested commands need to know about an etcd member, and formats the parts that they share.
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
+import { formatLogArguments } from '../../../source/locate.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../log-format.ts';
 import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
@@ -33,10 +34,12 @@ export interface AdviceContext {
   readonly dataDirectory: string;
   /** etcd's `--wal-dir`, or a variable for it if the log may be there. Undefined if the log is in `member/wal`. */
   readonly walDirectory: string | undefined;
+  /** The arguments that name this member in a command of `raft log`. */
+  readonly logArguments: string;
   /** Unused paths in the data directory: one to keep the member's present files, and one to restore into. */
   readonly oldDirectory: string;
   readonly newDirectory: string;
-  /** The quoted path to salvage: `dataDirectory`, unless the log and the database are a copy outside one. */
+  /** What to salvage: `logArguments`, unless the log and the database are a copy outside one. */
   readonly salvageSource: string;
   /** The quoted path of the examined database, if it lies outside a data directory. A restore must read this file. */
   readonly databaseCopy?: string | undefined;
@@ -69,6 +72,9 @@ export async function collectAdviceContext(
   const isCopy = path === undefined && database !== undefined;
   // A database without a log, or a log on its own, is also what a healthy member with `--wal-dir` looks like.
   const mayHaveWalDirectory = log === undefined || (path === undefined && !isCopy);
+  const walDirectory = files.walDirectory && quoteShellArg(files.walDirectory);
+  const quotedCopy = log && walDirectory ? formatLogArguments(log.location) : quoteShellArg(files.directory);
+  const logArguments = walDirectory === undefined ? dataDirectory : `${dataDirectory} --wal-dir ${walDirectory}`;
   return {
     installation: await findInstallationOfFiles(files),
     database,
@@ -78,10 +84,11 @@ export async function collectAdviceContext(
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
     members,
     dataDirectory,
-    walDirectory: mayHaveWalDirectory ? WAL_DIRECTORY_VARIABLE : undefined,
+    walDirectory: walDirectory ?? (mayHaveWalDirectory ? WAL_DIRECTORY_VARIABLE : undefined),
+    logArguments,
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
-    salvageSource: isCopy ? quoteShellArg(files.directory) : dataDirectory,
+    salvageSource: isCopy ? quotedCopy : logArguments,
     databaseCopy: isCopy ? quoteShellArg(`${files.absoluteDirectory.replace(/\/[^/]*$/, '')}/snap/db`) : undefined,
   };
 }
@@ -130,9 +137,11 @@ export function chainAfterChecks({ oldDirectory }: AdviceContext, commands: read
  * Returns a command that fails unless etcd releases the member's files within 30 seconds. `flock` does not see the
  * OFD locks on the WAL, which are the only ones left if the database was deleted or replaced. /proc/locks has all.
  */
-export function formatAwaitExit(dataDirectory: string): string {
-  const isLocked = 'stat -c ":%i " "$@" | grep -qFf - /proc/locks';
-  return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd is still running."; sleep 3; done' - ${dataDirectory}/member/*/*`;
+export function formatAwaitExit(dataDirectory: string, walDirectory?: string): string {
+  // A separate log can be lost, and zsh aborts on a pattern without a match, so the inner shell lists its files.
+  const files = walDirectory === undefined ? '"$@"' : '"$@" "$0"/* 2>/dev/null';
+  const isLocked = `stat -c ":%i " ${files} | grep -qFf - /proc/locks`;
+  return `timeout 30 sh -c 'while ${isLocked}; do echo "etcd is still running."; sleep 3; done' ${walDirectory ?? '-'} ${dataDirectory}/member/*/*`;
 }
 
 /** Returns `etcdctl` with the flags that reach `members`. Its default endpoint could belong to another cluster. */

@@ -53,7 +53,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
   const whileStopped = (commands: readonly string[]) => [
     ...note,
-    ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory), ...commands]),
+    ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory, walDirectory), ...commands]),
   ];
   const { keepCopy, moveAside, install } = formatFileMoves(context);
   const others = members.filter((member) => member !== self);
@@ -251,8 +251,11 @@ export function suggestOtherBackup(quotedPath: string, report: EtcdDatabaseRepor
 }
 
 /** Returns the commands that salvage data directories, and that set the variable which its restore reads. */
-export function formatSalvage({ installation }: AdviceContext, quotedPaths: readonly string[]): readonly string[] {
-  const output = quotedPaths.includes('.') ? '../rescued.db' : 'rescued.db';
+export function formatSalvage(
+  { installation, dataDirectory }: AdviceContext,
+  quotedPaths: readonly string[],
+): readonly string[] {
+  const output = [dataDirectory, ...quotedPaths].includes('.') ? '../rescued.db' : 'rescued.db';
   const command = `raft log salvage ${quotedPaths.join(' ')} --output ${output}`;
   if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
   return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace snapshot_*.db with that file.'];
