@@ -93,6 +93,18 @@ describe('raft log verify', () => {
     for (const member of members) await expectRecovered(member, state);
   });
 
+  it('warns of the v2 keys that etcd 3.6 refuses', async (context) => {
+    const etcd = await createEtcd(context);
+    Object.assign(etcd.settings, { ETCD_ENABLE_V2: 'true', ETCD_SNAPSHOT_COUNT: '1' });
+    await etcd.start();
+    await fetch(`${etcd.url}/v2/keys/leader?value=pg1`, { method: 'PUT' });
+    await fill(etcd);
+    await etcd.stop();
+
+    const { code, stdout } = await raft(VERIFY, { cwd: etcd.cwd });
+    expect([code, stdout]).toEqual([0, expect.stringContaining('has keys of the v2 API')]);
+  });
+
   it('clears a CORRUPT alarm', async (context) => {
     const etcd = await startEtcd(context);
     const { state, header } = await fill(etcd);

@@ -1,5 +1,6 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { openMember } from '../../etcd/member.ts';
+import { listUpgradeWarnings } from '../../etcd/startup/upgrade-warnings.ts';
 import type { RecordedProgress, RecoveryDiagnosis, RestorableState } from '../../model/recovery.ts';
 import { type CheckedLog, findUnusedName, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import {
@@ -75,7 +76,11 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const common = { stateReports, isLearner, recorded: getRecordedProgress(context) };
   if (failure === undefined && log.ok) {
     if (memberFiles === undefined) return { ...common, advice: [], asOnlyMember };
-    const advice = [...listWarnings(memberFiles, log), ...(await suggestStrayFileRecovery(files))];
+    const advice = [
+      ...listWarnings(memberFiles, log),
+      ...(await listUpgradeWarnings(database?.members ?? [], files)),
+      ...(await suggestStrayFileRecovery(files)),
+    ];
     return { ...common, ...describeStartup(memberFiles, context), advice, asOnlyMember };
   }
   const rebuild = suggestRebuild(context, memberFiles, log);

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { openMember } from '../../../../src/inspect/etcd/member.ts';
+import { listUpgradeWarnings } from '../../../../src/inspect/etcd/startup/upgrade-warnings.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
@@ -155,6 +156,13 @@ describe('a member with intact files', () => {
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
     expect((await verify(dir.path)).asOnlyMember?.appliedIndex).toBe(61n);
   });
+});
+
+it('warns that etcd 3.6 allows only one learner', async () => {
+  const files = createServerFiles(join(FIXTURES, 'kubernetes/member/wal'));
+  const learners = ['1', '2'].map((id) => ({ id, isLearner: true }));
+  expect(await listUpgradeWarnings(learners, files)).toEqual([expect.stringContaining('lists 2 learners')]);
+  expect(await listUpgradeWarnings(learners.slice(1), files)).toEqual([]);
 });
 
 it('a page that is twice in the free list is damage', async () => {

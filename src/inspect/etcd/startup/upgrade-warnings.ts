@@ -1,0 +1,29 @@
+// What etcd 3.6 refuses at startup. These are only warnings: the files show neither the binary nor its flags.
+
+import { decodeUtf8 } from '../../../lib/bytes.ts';
+import type { ForeignMember } from '../../systems/foreign-entry.ts';
+import type { ServerFiles } from '../../systems/log-format.ts';
+
+/** A snapshot has the v2 store as JSON. The keys of clients are below `/1`. */
+const V2_KEY_MARKER = '"Path":"/1/';
+
+const V2_KEYS_WARNING =
+  'Its newest snapshot has keys of the v2 API. etcd 3.6 refuses to start with them: migrate and delete them before an upgrade.';
+
+export async function listUpgradeWarnings(
+  storedMembers: readonly ForeignMember[],
+  files: ServerFiles,
+): Promise<readonly string[]> {
+  const learnerCount = storedMembers.filter(({ isLearner }) => isLearner).length;
+  const learnersWarning = `Its database lists ${learnerCount} learners. etcd 3.6 and later refuse to start with more than --max-learners (default: 1). If they were promoted, run 3.5.20 or a later 3.5 release before an upgrade.`;
+  return [...((await hasV2Keys(files)) ? [V2_KEYS_WARNING] : []), ...(learnerCount > 1 ? [learnersWarning] : [])];
+}
+
+async function hasV2Keys(files: ServerFiles): Promise<boolean> {
+  const newest = (await files.list('../snap')).toSorted().findLast((name) => name.endsWith('.snap'));
+  if (newest === undefined) return false;
+  const text = await files.read(`../snap/${newest}`, function* (length) {
+    return decodeUtf8(yield { position: 0, length });
+  });
+  return text?.includes(V2_KEY_MARKER) === true;
+}
