@@ -23,7 +23,7 @@ export interface HeavyHitter extends Tally {
  */
 export class HeavyHitters {
   readonly #namesMax: number;
-  readonly #counters = new Map<string, Counter>();
+  #counters = new Map<string, Counter>();
   #undercountBytesMax = 0;
 
   constructor(namesMax: number) {
@@ -57,12 +57,15 @@ export class HeavyHitters {
   }
 
   #evictLighterHalf(): void {
-    const sortedWeights = Float64Array.from(this.#counters.values(), ({ weight }) => weight).sort();
+    const sortedWeights = new Float64Array([...this.#counters.values()].map(({ weight }) => weight)).sort();
     const median = sortedWeights[Math.floor(sortedWeights.length / 2)] ?? 0;
     this.#undercountBytesMax += median;
+    // A new map is faster than deleting most entries of the old one.
+    const kept = new Map<string, Counter>();
     for (const [name, counter] of this.#counters) {
       counter.weight -= median;
-      if (counter.weight <= 0) this.#counters.delete(name);
+      if (counter.weight > 0) kept.set(name, counter);
     }
+    this.#counters = kept;
   }
 }

@@ -1,6 +1,5 @@
 // Attributes the records in etcd's database to resources, namespaces, keys and programs.
 
-import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { STATS_GROUPS_MAX, STATS_KEYS_MAX, STATS_NAMES_MAX } from '../../../lib/limits.ts';
 import { HeavyHitters } from '../../report/heavy-hitters.ts';
 import { KeyTable } from '../../report/key-table.ts';
@@ -13,7 +12,7 @@ import {
   nameProgram,
   type ObjectMetadata,
 } from './kubernetes/find-writer.ts';
-import { toKeyBytes } from './request.ts';
+import { decodeKeyText } from './replay/effects.ts';
 
 export interface UsageGroup {
   /** Empty for the records without a prefix, a namespace or a known program. Null for all groups beyond the limit. */
@@ -47,14 +46,15 @@ export class KeyUsageCounter {
   }
 
   add({ key: binaryKey, stored, bytes }: KeyRecord): void {
-    const key = decodeUtf8(toKeyBytes(binaryKey));
+    const key = decodeKeyText(binaryKey);
     const resource = findResourcePrefix(key);
-    const namespace = resource === undefined ? '' : (key.slice(resource.length).split('/').at(-2) ?? '');
+    const namespace = resource === undefined ? '' : findNamespace(key, resource);
     const program = this.#programs.getNumber(this.#findProgram(key, stored) ?? '');
     const row = this.#currentRecords.getRow(binaryKey);
-    const [previousBytes = 0, previousProgram = 0] = row;
+    const { 0: previousBytes = 0, 1: previousProgram = 0 } = row;
     const currentBytes = stored === undefined ? 0 : bytes;
-    row.set([currentBytes, program]);
+    row[0] = currentBytes;
+    row[1] = program;
     const count = (groups: UsageGroups, number: number, previousNumber = number) => {
       groups.update(previousNumber, 0, -previousBytes, previousBytes);
       groups.update(number, 1, currentBytes, bytes - currentBytes);
@@ -96,13 +96,20 @@ export class KeyUsageCounter {
   }
 }
 
+function findNamespace(key: string, resource: string): string {
+  const end = key.lastIndexOf('/');
+  return end < resource.length ? '' : key.slice(key.lastIndexOf('/', end - 1) + 1, end);
+}
+
 /** Numbers groups by name. Number 0 stands for all groups beyond `STATS_GROUPS_MAX`. */
 class UsageGroups {
   readonly #groups: UsageGroup[] = [{ name: null, revisions: 0, currentBytes: 0, oldBytes: 0 }];
   readonly #numbers = new Map<string, number>();
 
   getNumber(name: string): number {
-    if (!this.#numbers.has(name) && this.#numbers.size < STATS_GROUPS_MAX)
+    const known = this.#numbers.get(name);
+    if (known !== undefined) return known;
+    if (this.#numbers.size < STATS_GROUPS_MAX)
       this.#numbers.set(name, this.#groups.push({ name, revisions: 0, currentBytes: 0, oldBytes: 0 }) - 1);
     return this.#numbers.get(name) ?? 0;
   }

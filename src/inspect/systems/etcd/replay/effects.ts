@@ -128,8 +128,9 @@ export function toEtcdItem(key: string, value: Uint8Array, revision?: number): K
 /** etcd's notation for the range of all keys: both ends are a single zero byte. */
 const ALL_KEYS = { key: toBinaryKey(Uint8Array.of(0)), end: toBinaryKey(Uint8Array.of(0)) };
 
-function decodeKeyText(key: BinaryKey): string {
-  return decodeUtf8(toKeyBytes(key));
+export function decodeKeyText(key: BinaryKey): string {
+  // An ASCII key is its own text.
+  return !/[\x80-\xff]/.test(key) ? key : decodeUtf8(toKeyBytes(key));
 }
 
 function toForeignChange(
