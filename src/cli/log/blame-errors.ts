@@ -6,7 +6,7 @@ import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { readDeletions } from '../../inspect/undelete/deletions.ts';
-import { hasKubectlName, parseObjectKey } from '../../inspect/undelete/object-key.ts';
+import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/undelete/object-key.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -65,7 +65,7 @@ export async function createNoChangeError(
 
 /** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
 async function suggestObjectKeys(location: LogLocation, log: string, name: string): Promise<readonly string[]> {
-  const { existing, deletions } = await readDeletions(createLogSource(location), () => false);
+  const { existing, deletions } = await readDeletions(createLogSource(location), isContainerKey);
   const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
     const object = parseObjectKey(key);
     return object !== undefined && (name.includes('/') ? hasKubectlName(object, name) : object.name === name);

@@ -83,9 +83,13 @@ cluster is modified.`;
     const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/undelete/select.ts');
     const { planUndelete } = await import('../../inspect/undelete/plan.ts');
     const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
-    const { history, selected } = await withThroughputBar('Replaying', async ({ update }) =>
-      readSelected(source, request, { progress: await createLogProgress(location, update) }),
-    );
+    const { openDeletions } = await import('../../inspect/etcd/undelete/open-deletions.ts');
+    const { openMember } = await import('../../inspect/etcd/member.ts');
+    const member = openMember(location);
+    const { history, selected } = await withThroughputBar('Replaying', async ({ update }) => {
+      const progress = await createLogProgress(location, update);
+      return await readSelected(await openDeletions(source, member, request, { progress }), request);
+    });
     this.note(history.note);
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');

@@ -38,7 +38,7 @@ export class KeyTable {
 }
 
 /** Computes a positive 53-bit hash from two multiplicative hashes. It is fast, but not cryptographic. */
-function hashKey(key: string): number {
+export function hashKey(key: string): number {
   let [low, high] = [0x411c9dc5, 0x27d4eb2f];
   for (let i = 0; i < key.length; i++) {
     low = Math.imul(low ^ key.charCodeAt(i), 0x9e3779b1);

@@ -9,7 +9,7 @@ import { LogTimes } from '../source/foreign/log-times.ts';
 import { decodeObjectMetadata } from '../systems/etcd/kubernetes/find-writer.ts';
 import { decodeEtcdRequest } from '../systems/etcd/request.ts';
 import type { ForeignChange, ForeignEffect } from '../systems/foreign-replay.ts';
-import { isContainer, isTransient, type ObjectKey, parseObjectKey } from './object-key.ts';
+import { isContainer, isTransientKey, type ObjectKey, parseObjectKey } from './object-key.ts';
 
 export interface Deletion {
   readonly key: string;
@@ -33,7 +33,10 @@ export interface Deletion {
 export interface DeletionHistory {
   /** In the order in which the keys were removed. */
   readonly deletions: readonly Deletion[];
-  /** The keys that exist at the end and are not terminating, with their values if these were requested. */
+  /**
+   * The keys that exist at the end and are not terminating, with their values if these were requested. A key that was
+   * neither deleted nor requested may be missing.
+   */
   readonly existing: ReadonlyMap<string, { readonly value: Uint8Array | undefined }>;
   readonly times: LogTimes;
   /** A sentence on how complete the history is. Undefined if it has every change. */
@@ -52,18 +55,34 @@ interface Version {
   readonly start?: Deletion['start'] | undefined;
 }
 
-/** Replays the history once. It keeps the values of containers, and of the keys that `needsValue` selects. */
+/** One entry of a log, or one revision of a database. */
+interface HistoryStep extends Pick<ForeignEffect, 'revision' | 'time'> {
+  readonly changes: readonly KeyChange[];
+  readonly isLeaseExpiry: boolean;
+  readonly followsGap?: boolean | undefined;
+  /** All keys before this step. */
+  readonly restored?: readonly KeyStateItem[] | undefined;
+}
+
+export type KeyChange = Pick<
+  ForeignChange,
+  'key' | 'before' | 'after' | 'revisionBefore' | 'isOutcomeUnknown' | 'assumption' | 'isInDeletedRange'
+>;
+
+/** Finds the deletions, with the values of the keys that `needsValue` selects. */
+export type DeletionReader = (needsValue: (key: string) => boolean) => Promise<DeletionHistory>;
+
+/** Replays the history once. Only the value of an object shows that it is terminating. */
 export async function readDeletions(
   source: ReplaySource,
   needsValue: (key: string) => boolean,
   options: ReplayReadOptions = {},
 ): Promise<DeletionHistory> {
-  const keepsValue = (key: string) => needsValue(key) || isContainer(parseObjectKey(key));
   const request = { needsRestoredItems: true, includesSavedRevisions: true, includesAllKeys: true };
-  const replay = await source.replay({ ...options, ...request, goal: 'changes', needsValue: keepsValue });
-  const tracker = new DeletionTracker(keepsValue);
+  const replay = await source.replay({ ...options, ...request, goal: 'changes', needsValue });
+  const tracker = new DeletionTracker(needsValue);
   for await (const batch of replay.batches)
-    for (const entry of batch) tracker.add(entry as ReplayedEntry<ForeignEffect>);
+    for (const entry of batch) tracker.add(toStep(entry as ReplayedEntry<ForeignEffect>));
   const { note, startIndex, indexesAfterGaps } = replay.gaps;
   const hasGaps = startIndex > 0n || indexesAfterGaps.length > 0;
   return {
@@ -72,34 +91,40 @@ export async function readDeletions(
   };
 }
 
-class DeletionTracker {
+function toStep({ frame, effect, restored, followsGap }: ReplayedEntry<ForeignEffect>): HistoryStep {
+  const { changes, revision, time } = effect;
+  // The only request that deletes keys without naming them is the revocation of a lease.
+  // A database, whose entries have no term, does not record the request: a key with a lease may have expired.
+  const isLeaseExpiry =
+    changes[0]?.after === null &&
+    (frame.term === 0n
+      ? changes.every(({ hadLease }) => hadLease)
+      : decodeEtcdRequest(frame.command)?.operation.type === 'other');
+  return { changes, revision, time, isLeaseExpiry, restored, followsGap };
+}
+
+export class DeletionTracker {
   readonly #keepsValue: (key: string) => boolean;
   readonly #versions = new Map<string, Version>();
   readonly #deletions: Deletion[] = [];
   readonly #times = new LogTimes();
   #position = 0;
+  #hasSeenTerminating = false;
 
   constructor(keepsValue: (key: string) => boolean) {
     this.#keepsValue = keepsValue;
   }
 
-  add({ frame, effect, restored, followsGap }: ReplayedEntry<ForeignEffect>): void {
+  add({ changes, revision, time, isLeaseExpiry, restored, followsGap }: HistoryStep): void {
     if (followsGap === true) for (const version of this.#versions.values()) version.uncertainSince ??= this.#position;
     if (restored !== undefined) this.#loadState(restored);
     this.#position++;
-    if (effect.time !== undefined) this.#times.addHint(BigInt(this.#position), effect.time);
-    // The only request that deletes keys without naming them is the revocation of a lease.
-    // A database, whose entries have no term, does not record the request: a key with a lease may have expired.
-    const isLeaseExpiry =
-      effect.changes[0]?.after === null &&
-      (frame.term === 0n
-        ? effect.changes.every(({ hadLease }) => hadLease)
-        : decodeEtcdRequest(frame.command)?.operation.type === 'other');
-    for (const change of effect.changes) if (!change.isInDeletedRange) this.#apply(change, effect, isLeaseExpiry);
-    for (const change of effect.changes)
+    if (time !== undefined) this.#times.addHint(BigInt(this.#position), time);
+    for (const change of changes) if (!change.isInDeletedRange) this.#apply(change, revision, isLeaseExpiry);
+    for (const change of changes)
       if (change.isInDeletedRange)
         for (const key of this.#versions.keys())
-          if (change.isInDeletedRange(key)) this.#apply({ ...change, key }, effect, false);
+          if (change.isInDeletedRange(key)) this.#apply({ ...change, key }, revision, false);
   }
 
   finish(): Omit<DeletionHistory, 'note'> {
@@ -128,7 +153,7 @@ class DeletionTracker {
     }
   }
 
-  #apply(change: ForeignChange, { revision }: ForeignEffect, isLeaseExpiry: boolean): void {
+  #apply(change: KeyChange, revision: number | undefined, isLeaseExpiry: boolean): void {
     const { key, before, after, revisionBefore, isOutcomeUnknown, assumption } = change;
     if (before !== null && !this.#versions.has(key)) this.#put(key, before, revisionBefore);
     const previous = this.#versions.get(key);
@@ -145,13 +170,14 @@ class DeletionTracker {
   }
 
   #put(key: string, bytes: Uint8Array, revision: number | undefined, uncertainSince?: number): void {
-    if (isTransient(parseObjectKey(key))) return;
+    if (isTransientKey(key)) return;
     const value = this.#keepsValue(key) ? bytes : undefined;
     const { uid, deletedAt = 0 } = (value && decodeObjectMetadata(value)) ?? {};
     // In a gap, another object may have taken the key.
     const previous = this.#versions.get(key)?.uid === uid ? this.#versions.get(key) : undefined;
     const timeMs = 1000 * deletedAt;
     const start = timeMs > 0 ? (previous?.start ?? this.#locateStart(previous, timeMs)) : undefined;
+    this.#hasSeenTerminating ||= start !== undefined;
     const intact = start || this.#isInTerminatingContainer(key) ? (previous?.intact ?? previous) : undefined;
     this.#versions.set(key, { value, uid, revision, uncertainSince, intact, start });
   }
@@ -165,14 +191,13 @@ class DeletionTracker {
   }
 
   #remove(key: string, { earliest = this.#position, end = this.#position, isLeaseExpiry = false }): void {
-    const object = parseObjectKey(key);
-    if (isTransient(object)) return;
+    if (isTransientKey(key)) return;
     const last = this.#versions.get(key);
     const version = last?.intact ?? last;
     this.#versions.delete(key);
     this.#deletions.push({
       key,
-      object,
+      object: parseObjectKey(key),
       value: version?.value,
       lastValue: last?.value,
       isValueKnown: version !== undefined,
@@ -184,6 +209,7 @@ class DeletionTracker {
   }
 
   #isInTerminatingContainer(key: string): boolean {
+    if (!this.#hasSeenTerminating) return false;
     return parseObjectKey(key)?.containerKeys.some((each) => this.#versions.get(each)?.start !== undefined) === true;
   }
 }

@@ -47,6 +47,11 @@ export function isContainer(object: ObjectKey | undefined): boolean {
   return isNamespace(object) || object?.resource === 'customresourcedefinitions';
 }
 
+/** Like `isContainer`, but it rules out most keys without parsing them. */
+export function isContainerKey(key: string): boolean {
+  return /\/(?:namespaces|customresourcedefinitions)\//.test(key) && isContainer(parseObjectKey(key));
+}
+
 export function isCustomResource(object: ObjectKey | undefined): boolean {
   return object?.group !== undefined && !['apiextensions.k8s.io', 'apiregistration.k8s.io'].includes(object.group);
 }
@@ -57,8 +62,9 @@ const TRANSIENT_RESOURCES = new Set(
   csinodes csistoragecapacities resourceslices`.split(/\s+/),
 );
 
-export function isTransient(object: ObjectKey | undefined): boolean {
-  return object !== undefined && object.group === undefined && TRANSIENT_RESOURCES.has(object.resource);
+export function isTransientKey(key: string): boolean {
+  const prefix = findResourcePrefix(key);
+  return prefix !== undefined && TRANSIENT_RESOURCES.has(prefix.slice(prefix.indexOf('/', 1) + 1, -1));
 }
 
 const RESOURCES_BY_SHORT_NAME = new Map(

@@ -1,10 +1,9 @@
 // Chooses the deletions that the user asks for.
 
 import { createUsageError } from '../../lib/errors.ts';
-import type { ReplayReadOptions, ReplaySource } from '../replay/log-replay.ts';
 import { decodeObjectMetadata } from '../systems/etcd/kubernetes/find-writer.ts';
-import { type Deletion, type DeletionHistory, readDeletions } from './deletions.ts';
-import { hasKubectlName, isContainer, isNamespace, parseObjectKey } from './object-key.ts';
+import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
+import { hasKubectlName, isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
 import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
 
 export interface UndeleteRequest {
@@ -18,18 +17,20 @@ export interface UndeleteRequest {
 }
 
 /** Reads the history twice, so that only the values that the request needs are in memory. Errors: `usage`, `damaged`. */
-export async function readSelected(source: ReplaySource, request: UndeleteRequest, options: ReplayReadOptions) {
+export async function readSelected(readDeletions: DeletionReader, request: UndeleteRequest) {
   // Only its value shows that the deletion of an object began before `until`.
-  const candidates = selectInScope(await readDeletions(source, () => false, options), { ...request, until: undefined });
+  const candidates = selectInScope(await readDeletions(isContainerKey), { ...request, until: undefined });
   const needed = candidates.filter(({ object }) => object !== undefined || request.output !== undefined);
   const keys = new Set(needed.map(({ key }) => key));
-  // Only its value shows that an object is still terminating, so the first pass cannot find a named one.
-  const needsValue = (key: string) =>
-    keys.has(key) ||
-    key.includes('/persistentvolumes/') ||
-    isNamed({ key, object: parseObjectKey(key) }, request.names);
-  const history = await readDeletions(source, needsValue, options);
+  const history = await readDeletions((key) => keys.has(key) || isNeededIfExisting(key, request));
   return { history, selected: selectByName(selectInScope(history, request), request.names) };
+}
+
+/** A container or a named object may be terminating, which only its value shows. A claim may need its volume. */
+export function isNeededIfExisting(key: string, { names }: UndeleteRequest): boolean {
+  if (isContainerKey(key) || key.includes('/persistentvolumes/')) return true;
+  const mayBeNamed = names.some((name) => key.endsWith(name.slice(name.lastIndexOf('/') + 1)));
+  return mayBeNamed && isNamed({ key, object: parseObjectKey(key) }, names);
 }
 
 function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
@@ -62,7 +63,8 @@ function selectByName(deletions: readonly Deletion[], names: readonly string[]):
   const dependents = new Map<unknown, Deletion[]>();
   for (const deletion of deletions)
     for (const { uid } of findOwners(readObject(deletion.value).object))
-      dependents.set(uid, [...(dependents.get(uid) ?? []), deletion]);
+      if (dependents.has(uid)) dependents.get(uid)?.push(deletion);
+      else dependents.set(uid, [deletion]);
   // A loop over a set also visits the items that it adds.
   for (const { value, start } of selected)
     for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { ReplaySource } from '../../../src/inspect/replay/log-replay.ts';
+import { readDeletions } from '../../../src/inspect/undelete/deletions.ts';
 import { planUndelete } from '../../../src/inspect/undelete/plan.ts';
 import { readSelected, type UndeleteRequest } from '../../../src/inspect/undelete/select.ts';
 import { EMPTY_BYTES, encodeUtf8 } from '../../../src/lib/bytes.ts';
@@ -23,7 +24,10 @@ async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> 
   const batches = [entries.map((entry) => ({ frame: { command: EMPTY_BYTES }, ...entry }))];
   const source = { replay: async () => ({ batches, gaps: { startIndex: 0n, indexesAfterGaps: [] } }) };
   const request = { names: [], ...flags, output: 'out.yaml' };
-  const { history, selected } = await readSelected(source as unknown as ReplaySource, request, {});
+  const { history, selected } = await readSelected(
+    (needsValue) => readDeletions(source as unknown as ReplaySource, needsValue),
+    request,
+  );
   const { written, remarks, files, commands } = planUndelete(history, selected, request);
   const text = [...(files.at(-1)?.chunks ?? [])].join('');
   return {

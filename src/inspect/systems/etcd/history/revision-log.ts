@@ -37,6 +37,10 @@ export const ETCD_REVISIONS_FORMAT: ForeignFormat = {
   listSavedStates: () => [],
 };
 
+export function describeCompleteness(revisions: string): string {
+  return `The files contain every change in revisions ${revisions}. Other changes may be missing.`;
+}
+
 class RevisionReader implements ForeignReader {
   committedThrough = 0n;
   readonly metadata = {};
@@ -102,7 +106,7 @@ function encodeRequest({ key, stored }: KeyRecord): Uint8Array {
   });
 }
 
-function decodeRecordAt(bytes: Uint8Array, offset: number): KeyRecord {
+export function decodeRecordAt(bytes: Uint8Array, offset: number): KeyRecord {
   const keyBytes = measureRevisionKey(bytes);
   return decodeRecord(bytes.subarray(0, keyBytes), bytes.subarray(keyBytes, measureRecord(bytes)), offset);
 }

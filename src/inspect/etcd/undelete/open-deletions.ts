@@ -1,0 +1,148 @@
+// A database records its deletes, so without a log nothing has to be replayed: one walk finds the deleted keys, and
+// only their records are read again. A log has requests instead, whose outcome can depend on any key.
+
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { readBoltMeta } from '../../../logfmt/containers/bbolt-pages.ts';
+import { readAhead } from '../../../logfmt/read-ahead.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
+import type { ReplayReadOptions, ReplaySource } from '../../replay/log-replay.ts';
+import { hashKey } from '../../report/key-table.ts';
+import { decodeKeyText } from '../../systems/etcd/replay/effects.ts';
+import { findResourcePrefix } from '../../systems/etcd/describe-entry.ts';
+import { runFileParser } from '../../source/foreign/server-files.ts';
+import type { EtcdDatabase, KeyRecord } from '../../systems/etcd/history/records.ts';
+import { decodeRecordAt, describeCompleteness } from '../../systems/etcd/history/revision-log.ts';
+import { findKubernetesWriteTimeMs } from '../../systems/etcd/kubernetes/describe-object.ts';
+import { decodeObjectMetadata } from '../../systems/etcd/kubernetes/find-writer.ts';
+import type { BinaryKey } from '../../systems/etcd/request.ts';
+import { type DeletionReader, DeletionTracker, type KeyChange, readDeletions } from '../../undelete/deletions.ts';
+import { isContainerKey, isTransientKey, parseObjectKey } from '../../undelete/object-key.ts';
+import { isNeededIfExisting, type UndeleteRequest } from '../../undelete/select.ts';
+import { createUnreadableFileError } from '../database-file.ts';
+import type { EtcdMember } from '../member.ts';
+
+type KeyTest = (key: string) => boolean;
+
+interface RecordIndex {
+  /** The offsets are valid only while the file is at this transaction. */
+  readonly transactionId: number | undefined;
+  readonly firstRevision: number;
+  readonly lastRevision: number;
+  /** The records of the deleted and the needed keys, in the order of their revisions. */
+  readonly offsets: readonly number[];
+  readonly lengths: readonly number[];
+  readonly timesMsByRevision: ReadonlyMap<number, number>;
+  /** The revisions that begin with a delete, and change only keys that had a lease. */
+  readonly leaseExpiries: ReadonlySet<number>;
+  readonly terminatingContainers: ReadonlySet<string>;
+}
+
+/** Errors: `damaged`, `too-large`. */
+export async function openDeletions(
+  source: ReplaySource,
+  member: EtcdMember,
+  request: UndeleteRequest,
+  options: ReplayReadOptions,
+): Promise<DeletionReader> {
+  return (await openSavedDeletions(member, request)) ?? ((needsValue) => readDeletions(source, needsValue, options));
+}
+
+/** Returns undefined unless the member is a single sound database or backup. */
+async function openSavedDeletions(member: EtcdMember, request: UndeleteRequest): Promise<DeletionReader | undefined> {
+  const { log, database, backups } = member;
+  if (log !== undefined || backups.length > 0) return undefined;
+  const readIndex = (isNeeded: KeyTest) => database.read((contents) => indexRecords(contents, isNeeded));
+  const isNeeded = (key: string) => isNeededIfExisting(key, request);
+  const first = await readIndex(isNeeded);
+  // The objects in a terminating container count as deleted, and their records can precede the one that shows it.
+  const isTerminating = (key: string) => first?.terminatingContainers.has(key);
+  const index = first?.terminatingContainers.size
+    ? await readIndex((key) => isNeeded(key) || parseObjectKey(key)?.containerKeys.some(isTerminating) === true)
+    : first;
+  if (index === undefined || (await member.judgeDatabase()).trust !== 'sound') return undefined;
+  return async (needsValue) => {
+    const history = await runFileParser(database.path, function* () {
+      const tracker = yield* readAhead(trackRecords(index, needsValue));
+      return (yield* readBoltMeta())?.transactionId === index.transactionId ? tracker.finish() : undefined;
+    });
+    if (history === undefined) throw createUnreadableFileError(database.name);
+    return { ...history, note: describeCompleteness(`${index.firstRevision} to ${index.lastRevision}`) };
+  };
+}
+
+function* indexRecords({ firstRevision, readRecords }: EtcdDatabase, isNeeded: KeyTest): ReadSteps<RecordIndex> {
+  const offsets: number[] = [];
+  const lengths: number[] = [];
+  // Hashes take less memory than keys. A collision only selects one more key.
+  const hashes: number[] = [];
+  const selectedHashes = new Set<number | undefined>();
+  const timesMsByRevision = new Map<number, number>();
+  const leasedKeys = new Set<BinaryKey>();
+  const leaseExpiries = new Set<number>();
+  const terminatingContainers = new Set<string>();
+  const lastRevision = yield* readRecords(({ revision, isFirstOfRevision, key: binaryKey, stored, offset, bytes }) => {
+    const key = decodeKeyText(binaryKey);
+    if (isFirstOfRevision && revision > firstRevision) {
+      const timeMs = stored && mayShowTime(key) ? findKubernetesWriteTimeMs(stored.value) : undefined;
+      if (timeMs !== undefined) timesMsByRevision.set(revision, timeMs);
+      if (stored === undefined) leaseExpiries.add(revision);
+    }
+    if (!leasedKeys.delete(binaryKey)) leaseExpiries.delete(revision);
+    if (stored?.lease) leasedKeys.add(binaryKey);
+    offsets.push(offset);
+    lengths.push(bytes);
+    hashes.push(hashKey(key));
+    if (stored === undefined ? isTransientKey(key) : !isNeeded(key)) return;
+    selectedHashes.add(hashes.at(-1));
+    if (stored && isContainerKey(key) && decodeObjectMetadata(stored.value)?.deletedAt) terminatingContainers.add(key);
+    else terminatingContainers.delete(key);
+  });
+  const isSelected = (_: number, position: number) => selectedHashes.has(hashes[position]);
+  return {
+    transactionId: (yield* readBoltMeta())?.transactionId,
+    firstRevision,
+    lastRevision,
+    offsets: offsets.filter(isSelected),
+    lengths: lengths.filter(isSelected),
+    timesMsByRevision,
+    leaseExpiries,
+    terminatingContainers,
+  };
+}
+
+/** Only Leases and Events show when they were written, so the values of other resources need no decoding. */
+function mayShowTime(key: string): boolean {
+  return /\/(?:leases|events)\//.test(key) || findResourcePrefix(key) === undefined;
+}
+
+function* trackRecords(index: RecordIndex, needsValue: KeyTest): ReadSteps<DeletionTracker> {
+  const tracker = new DeletionTracker(needsValue);
+  const values = new Map<BinaryKey, Uint8Array>();
+  const apply = ({ key: binaryKey, stored }: KeyRecord): KeyChange => {
+    const [key, before = null] = [decodeKeyText(binaryKey), values.get(binaryKey)];
+    // A view would keep the surrounding pages in memory.
+    if (stored !== undefined) values.set(binaryKey, needsValue(key) ? new Uint8Array(stored.value) : EMPTY_BYTES);
+    else values.delete(binaryKey);
+    return { key, before, after: values.get(binaryKey) ?? null };
+  };
+  let position = 0;
+  function* readNext(): ReadSteps<KeyRecord | undefined> {
+    const [offset, length = 0] = [index.offsets[position], index.lengths[position]];
+    position++;
+    return offset === undefined ? undefined : decodeRecordAt(yield { position: offset, length }, offset);
+  }
+  let record = yield* readNext();
+  for (; record !== undefined && record.revision <= index.firstRevision; record = yield* readNext()) apply(record);
+  const restored = [...values]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([key, value]) => ({ key: decodeKeyText(key), value }));
+  tracker.add({ restored, changes: [], isLeaseExpiry: false });
+  for (let revision = index.firstRevision + 1; revision <= index.lastRevision; revision++) {
+    const changes: KeyChange[] = [];
+    for (; record?.revision === revision; record = yield* readNext()) changes.push(apply(record));
+    const timeMs = index.timesMsByRevision.get(revision);
+    const time = timeMs === undefined ? undefined : ({ timeMs, precision: 'about' } as const);
+    tracker.add({ changes, revision, time, isLeaseExpiry: index.leaseExpiries.has(revision) });
+  }
+  return tracker;
+}
