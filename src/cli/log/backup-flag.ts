@@ -1,6 +1,6 @@
+import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
-import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -19,14 +19,14 @@ export const backupFlag = {
 /** Adds the files of `--backup` to a log of etcd. Errors: `usage`, `no-such-file`. */
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
-  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('--backup works only with etcd.');
+  if (openHistory(location) === undefined) throw createUsageError('--backup works only with etcd.');
   const { detectStateFormat, throwIfUnrecognizable } = await import('../../inspect/source/foreign/state-file.ts');
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);
     await access(path).catch((cause: unknown) => Promise.reject(createReadError(name, cause)));
     await throwIfUnrecognizable(path, name);
-    if ((await detectStateFormat(path))?.system !== 'etcd')
+    if ((await detectStateFormat(path)) !== location.segments[0].format?.database.format)
       throw createUsageError(`${name} is not an etcd backup.`, [`raft log verify ${quoteShellArg(name)}`]);
     backups.push({ path, name });
   }

@@ -1,9 +1,9 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
+import { readStateAt } from '../../inspect/log/replay/read-state.ts';
+import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { suggestKeyLookup } from '../../inspect/replay/blame.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
-import { readStateAt } from '../../inspect/source/foreign/past-state.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { readDeletions } from '../../inspect/undelete/deletions.ts';
 import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/undelete/object-key.ts';
@@ -45,8 +45,9 @@ export async function createNoChangeError(
   const log = formatLog(logName, flags);
   const source = createLogSource(location);
   // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
-  const state =
-    source.system === 'etcd' ? await readStateAt(location, { needsValue: () => false }).catch(() => {}) : undefined;
+  const state = openHistory(location)
+    ? await readStateAt(location, { needsValue: () => false }).catch(() => {})
+    : undefined;
   let isKubernetes = false;
   for (const item of state?.items ?? []) {
     isKubernetes ||= parseObjectKey(item.key) !== undefined;

@@ -1,13 +1,15 @@
 // Resolves the arguments of `raft log diff --keys`: PATH, PATH@INDEX, PATH@TIME or PATH@rev:N.
 
+import type { KeySource } from '../../inspect/model/history.ts';
 import { existsSync } from 'node:fs';
 import { type FindLog, type Moment, type Note, openKeySources, openSide } from '../../inspect/report/key-comparison.ts';
-import type { KeySource } from '../../inspect/report/key-diff.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { parseTime } from '../flags/time-flag.ts';
 import { getReadablePath } from './find-log.ts';
 
 export interface ComparedStates {
+  /** Why the comparison is unconfirmed, as sentences. */
+  readonly doubts: readonly string[];
   readonly names: readonly string[];
   readonly sources: readonly [KeySource, KeySource];
 }
@@ -31,5 +33,5 @@ export async function openComparedStates(
     throw createUsageError(`--keys compares 2 states, not ${args.length}.`, ['raft log diff --keys BACKUP DIRECTORY']);
   const open = async (moment: Moment) => await openSide(moment, await getReadablePath(moment.name), findLog);
   const [a, b] = [await open(parseMoment(first)), await open(parseMoment(second))];
-  return { names: [a.name, b.name], sources: await openKeySources(a, b, note) };
+  return { names: [a.name, b.name], doubts: [...a.doubts, ...b.doubts], sources: await openKeySources(a, b, note) };
 }

@@ -65,9 +65,8 @@ export async function findEtcdDatabase(name: string): Promise<ResolvedLog | unde
   const path = await getReadablePath(name);
   if (!existsSync(path) || (await isClearlyNative(path))) return undefined;
   const { detectStateFormat } = await import('../../inspect/source/foreign/state-file.ts');
-  if ((await detectStateFormat(path))?.system !== 'etcd') return undefined;
-  const { locateRevisions } = await import('../../inspect/source/foreign/etcd-past.ts');
-  return { location: locateRevisions(path, name), writerStatus: 'none' };
+  const location = (await detectStateFormat(path))?.locateRevisions?.(path, name);
+  return location && { location, writerStatus: 'none' };
 }
 
 /** A pipe can be read only once, and unpacking is slow. */

@@ -1,8 +1,11 @@
+import type { DoubtBasis } from '../../inspect/model/history.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/source/locate.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { isRevisionLog, type LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import { BaseCommand } from '../base-command.ts';
 import { addBackups } from './backup-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
@@ -33,6 +36,8 @@ export abstract class LogCommand extends BaseCommand {
   /** `BaseCommand` sets this too, but oclif's manifest reads the property only from a command's direct base class. */
   static override enableJsonFlag = true;
 
+  readonly #doubts = new Set<string>();
+
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */
   protected async requireLog(name: string, clusterDir: string | undefined, find = findLog): Promise<ResolvedLog> {
     const log = await find(name, clusterDir, this.note);
@@ -46,24 +51,47 @@ export abstract class LogCommand extends BaseCommand {
     flags: { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
   ): Promise<ResolvedLog> {
     const log = (await findEtcdDatabase(name)) ?? (await this.requireLog(name, flags.dir));
-    if (log.location.segments[0].format?.system === 'etcd') await this.#warnIfDatabaseMismatches(log.location, name);
+    await this.checkSources(log.location, 'headers');
     return { ...log, location: await addBackups(log.location, flags.backup) };
   }
 
-  async #warnIfDatabaseMismatches(location: LogLocation, name: string): Promise<void> {
-    const { isBesideMismatchedDatabase } = await import('../../inspect/source/foreign/etcd-past.ts');
-    // The command may not need the database, so an unreadable one must not stop it here.
-    if (await isBesideMismatchedDatabase(location).catch(() => false))
-      this.note(
-        `The log and the database in ${name} are from different clusters, or from before and after a restore, so this may mix their keys. See raft log verify ${quoteShellArg(name)}.`,
-      );
+  /** Call this between reading a log's keys and printing them. See `markUnconfirmed`. */
+  protected async checkSources(location: LogLocation, basis: DoubtBasis = 'replay'): Promise<void> {
+    try {
+      this.markUnconfirmed(await openHistory(location)?.listDoubts(basis));
+    } catch (error) {
+      // A command that needs an inaccessible database fails when it reads it.
+      if (!(error instanceof RaftError)) throw error;
+    }
+  }
+
+  /** Warns of each doubt once. From then on, each JSON object has `"unconfirmed": true`. */
+  protected markUnconfirmed(doubts: readonly string[] = []): void {
+    for (const doubt of doubts) {
+      if (!this.#doubts.has(doubt)) this.note(doubt);
+      this.#doubts.add(doubt);
+    }
+  }
+
+  protected override printJson(value: unknown): void {
+    super.printJson(this.#addMark(value));
+  }
+
+  protected override writeJson(value: unknown): Promise<void> {
+    return super.writeJson(this.#addMark(value));
+  }
+
+  #addMark(value: unknown): unknown {
+    return this.#doubts.size > 0 && typeof value === 'object' ? { ...value, unconfirmed: true } : value;
   }
 
   /** Warns if the output reflects etcd's entries up to `lastIndex`, although a recovery might drop some of them. */
   protected async warnIfUncommitted(location: LogLocation, lastIndex: bigint): Promise<void> {
-    if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location) || this.jsonEnabled()) return;
-    const { readEtcdCommitIndex } = await import('../../inspect/report/key-comparison.ts');
-    const commitIndex = await readEtcdCommitIndex(location);
+    const history = openHistory(location);
+    if (history === undefined || isRevisionLog(location) || this.jsonEnabled()) return;
+    // The log's commit index often trails what the database has applied.
+    const appliedIndex = await history.readAppliedIndex().catch(() => 0n);
+    const commitIndex = maxBigInt(await createLogSource(location).readCommitIndex(), appliedIndex);
     if (lastIndex > commitIndex)
       this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }

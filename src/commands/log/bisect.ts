@@ -19,7 +19,7 @@ import {
   bisectMachineLog,
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
-import { bisectLargeLog, isLargeEtcd } from '../../inspect/replay/bisect-large.ts';
+import { bisectLargeLog, isLargeHistory } from '../../inspect/replay/bisect-large.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { getIndexName, type IndexName } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
@@ -70,9 +70,10 @@ defineMachine.`;
       const options = { writerStatus, members, progress: await createLogProgress(location, update) };
       if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
       const condition = await compileBisectCondition(flags.when);
-      const bisect = (await isLargeEtcd(location)) ? bisectLargeLog : bisectLog;
+      const bisect = (await isLargeHistory(location)) ? bisectLargeLog : bisectLog;
       return await bisect(createLogSource(location), condition, { ...options, secrets: masker });
     });
+    await this.checkSources(location);
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw createNoMatchError(result, getIndexName(location));
     const { row, revision, changes, keys } = result;

@@ -71,6 +71,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         progress,
         secrets: masker,
       });
+      await this.checkSources(location);
       if (keyHistory.note) this.note(keyHistory.note);
       else if (keyHistory.startIndex > 0n)
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);

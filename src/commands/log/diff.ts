@@ -122,6 +122,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const request = { command: 'raft log diff --keys', flags, note: this.note };
     const findLog = async (name: string) => (await this.requirePast(await chooseLog(name, request), flags)).location;
     const states = await openComparedStates(names, findLog, this.note);
+    this.markUnconfirmed(states.doubts);
     const masker = this.createMasker(flags);
     const counts = { added: 0, removed: 0, changed: 0, rewritten: 0 };
     for await (const difference of diffKeys(states.sources, flags.prefix)) {

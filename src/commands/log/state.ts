@@ -1,3 +1,4 @@
+import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
@@ -20,7 +21,6 @@ import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { collectItems } from '../../inspect/source/foreign/bounded-memory.ts';
-import { readKeyAt, readStateAt } from '../../inspect/source/foreign/past-state.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
@@ -123,7 +123,10 @@ defineMachine.`;
     const needsValue = (each: string) => (key === undefined ? each.startsWith(prefix) : each === key);
     // The last state in a database or backup of another system, such as etcd, can be read without a replay.
     const isLastState = (at ?? revision ?? backup) === undefined;
-    const fileState = isLastState ? await readStateFileKeys(await getReadablePath(log), needsValue, log) : undefined;
+    const fileState = isLastState
+      ? await readStateFileKeys(await getReadablePath(log), needsValue, log, key)
+      : undefined;
+    this.markUnconfirmed(fileState?.doubts);
     if (fileState !== undefined) return { ...fileState, commitIndex: fileState.index };
     return await this.#replay(log, flags, (location, options) => {
       const query = { ...options, at, revision, needsValue };
@@ -170,7 +173,7 @@ defineMachine.`;
     const commitIndex = await createLogSource(location).readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
       readState(location, { writerStatus, progress: await createLogProgress(location, update) }),
-    );
+    ).finally(() => this.checkSources(location));
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);

@@ -1,3 +1,4 @@
+import { openHistory } from '../../inspect/source/locate.ts';
 import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
@@ -75,7 +76,7 @@ cluster is modified.`;
       args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);
-    if (source.system !== 'etcd')
+    if (openHistory(location) === undefined)
       throw new RaftError('unsupported', `${log} is not etcd data.`, {
         suggestions: [`raft log blame KEY ${quoteShellArg(log)}   # shows the earlier values of a key`],
       });
@@ -90,6 +91,7 @@ cluster is modified.`;
       const progress = await createLogProgress(location, update);
       return await readSelected(await openDeletions(source, member, request, { progress }), request);
     });
+    await this.checkSources(location);
     this.note(history.note);
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');

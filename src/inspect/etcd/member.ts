@@ -1,16 +1,19 @@
 // The files of one etcd member, and what each can be trusted for. Every command takes its answers from here, so that
 // none presents as certain what another rejects. Nothing is read before it is asked for.
 
+import type { DoubtBasis } from '../model/history.ts';
+import {
+  ETCD_DATABASE_PATH,
+  isDatabaseMismatched,
+  type MemberFiles,
+  readLogMemberId,
+  readMemberFiles,
+} from '../systems/etcd/member-files.ts';
+import { EtcdPast, type PastOptions } from '../source/foreign/etcd-past.ts';
 import { assert } from '../../lib/assert.ts';
 import { beginsWithEmptyState, readForeignBatches } from '../source/foreign/read.ts';
 import { createLogFiles } from '../source/foreign/server-files.ts';
 import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../source/locate.ts';
-import {
-  ETCD_DATABASE_PATH,
-  hasMismatchedDatabase,
-  type MemberFiles,
-  readMemberFiles,
-} from '../systems/etcd/member-files.ts';
 import { describeDatabaseDamage, type EtcdDatabaseReport } from '../systems/etcd/replay/database.ts';
 import type { LogLocation } from '../systems/log-format.ts';
 import { DatabaseFile } from './database-file.ts';
@@ -48,6 +51,7 @@ export class EtcdMember {
   readonly database: DatabaseFile;
   readonly backups: readonly DatabaseFile[];
   #verdict: Promise<DatabaseVerdict> | undefined;
+  #past: Promise<EtcdPast> | undefined;
   #logReach: Promise<bigint | 'database' | undefined> | undefined;
 
   constructor(location: LogLocation) {
@@ -65,8 +69,8 @@ export class EtcdMember {
   }
 
   /** Whether the log alone has all history: from an empty state to the database's last entry, or to `upTo`. */
-  async isLogEnough(upTo?: bigint): Promise<boolean> {
-    this.#logReach ??= this.#measureLogReach();
+  async isLogEnough({ upTo, signal }: PastOptions & { readonly upTo?: bigint } = {}): Promise<boolean> {
+    this.#logReach ??= this.#measureLogReach(signal);
     const reach = await this.#logReach;
     return reach === 'database' || (reach !== undefined && upTo !== undefined && upTo <= reach);
   }
@@ -78,25 +82,23 @@ export class EtcdMember {
   }
 
   /** Returns why the keys and changes that were read from these files are unconfirmed, as sentences. */
-  async listDoubts(): Promise<readonly string[]> {
-    const doubts = (await this.shouldUseDatabase()) ? [...(await this.listDatabaseDoubts())] : [];
+  async listDoubts(basis: DoubtBasis): Promise<readonly string[]> {
+    if (basis === 'headers') return (await this.#mayBeMismatched()) ? await this.listDoubts('replay') : [];
+    const usesDatabase = basis === 'database' || (await this.shouldUseDatabase());
+    const doubts = usesDatabase ? [...(await this.#listDatabaseDoubts())] : [];
     for (const backup of this.backups) doubts.push(...describeDatabaseDamage(backup.name, await backup.check()));
     return doubts;
   }
 
-  async listDatabaseDoubts(): Promise<readonly string[]> {
-    const { trust, report } = await this.judgeDatabase();
-    const { path } = this.location;
-    const advice = `See raft log verify ${formatLogArguments(this.location)}.`;
-    if (trust === 'other-history')
-      return [
-        `The log and the database in ${path} are from different clusters, or from before and after a restore, so this may mix their keys. ${advice}`,
-      ];
-    if (trust === 'detached')
-      return [
-        `The database in ${path} ends at entry ${report.index}, before the log begins, so the changes in between are missing. ${advice}`,
-      ];
-    return describeDatabaseDamage(this.database.name, report);
+  /** Joins the database, the backups and the log. Errors: see `EtcdPast.open`. */
+  readPast(options?: PastOptions): Promise<EtcdPast> {
+    this.#past ??= EtcdPast.open(this, options);
+    return this.#past;
+  }
+
+  /** Returns 0 without a log, or without a database beside it. */
+  async readAppliedIndex(): Promise<bigint> {
+    return (this.log && (await this.database.peek())?.index) ?? 0n;
   }
 
   /** Returns what etcd would find at startup. */
@@ -107,12 +109,38 @@ export class EtcdMember {
     return await readMemberFiles(createLogFiles(this.log), report);
   }
 
+  /** Reads only the head of the log and a few pages. */
+  async #mayBeMismatched(): Promise<boolean> {
+    const id = this.log && (await readLogMemberId(createLogFiles(this.log)));
+    return id !== undefined && (await this.database.peek())?.members.some((member) => member.id === id) === false;
+  }
+
+  async #listDatabaseDoubts(): Promise<readonly string[]> {
+    const { trust, report } = await this.judgeDatabase();
+    const { path } = this.location;
+    const advice = `See raft log verify ${formatLogArguments(this.location)}.`;
+    if (trust === 'other-history')
+      return [
+        `The log and the database in ${path} are from different clusters, or from before and after a restore, so this may mix their keys. ${advice}`,
+      ];
+    if (trust === 'detached')
+      return [
+        `The database in ${path} ends at entry ${report.index}, before the log begins, so the changes in between may be missing. ${advice}`,
+      ];
+    return describeDatabaseDamage(this.database.name, report);
+  }
+
   async #judge(): Promise<DatabaseVerdict> {
     const { log, database } = this;
     const report = await database.check();
     if (report === undefined) return { trust: 'absent' };
     if (report.condition === 'blank') return log ? { trust: 'absent' } : { trust: 'damaged', report };
-    if (log && (await hasMismatchedDatabase(createLogFiles(log), report))) return { trust: 'other-history', report };
+    if (
+      log &&
+      (await this.#mayBeMismatched()) &&
+      isDatabaseMismatched(await readMemberFiles(createLogFiles(log), report))
+    )
+      return { trust: 'other-history', report };
     // One file of a log does not show where the log begins, or which of its entries were replaced.
     if (log?.kind !== 'directory' || report.condition !== 'sound') return { trust: report.condition, report };
     if (report.index + 1n < (log.segments[0].firstIndex ?? 0n)) return { trust: 'detached', report };
@@ -123,11 +151,11 @@ export class EtcdMember {
   }
 
   /** Returns how far the log leads from an empty state without a gap; undefined if it does not begin with one. */
-  async #measureLogReach(): Promise<bigint | 'database' | undefined> {
+  async #measureLogReach(signal: AbortSignal | undefined): Promise<bigint | 'database' | undefined> {
     if (this.log === undefined || !(await beginsWithEmptyState(this.log))) return undefined;
-    const databaseIndex = (await this.database.peek())?.index ?? 0n;
+    const databaseIndex = await this.readAppliedIndex();
     let lastIndex = 0n;
-    for await (const batch of readForeignBatches(this.log)) {
+    for await (const batch of readForeignBatches(this.log, { signal })) {
       for (const { item } of batch) if (item.type === 'entry' && item.frame.index === lastIndex + 1n) lastIndex++;
       if (lastIndex >= databaseIndex) return 'database';
     }

@@ -1,11 +1,9 @@
 // Bisects an etcd whose values may not fit in memory, by holding only those that the condition reads.
 
-import { dirname, join } from 'node:path';
+import { type LogLocation, resolveBesideLog } from '../source/locate.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CACHED_VALUE_BYTES_MAX } from '../../lib/limits.ts';
-import type { LogLocation } from '../source/locate.ts';
 import { readFileSize } from '../source/progress.ts';
-import { ETCD_DATABASE_PATH } from '../systems/etcd/member-files.ts';
 import { type BisectOptions, type BisectResult, bisectLog } from './bisect.ts';
 import type { ReplaySource } from './log-replay.ts';
 
@@ -17,9 +15,11 @@ const NAME_FEWER_KEYS = 'Make the condition read fewer values: use exact keys, o
 class MissingValueError extends Error {}
 
 /** Whether the files of an etcd are so large that saving memory is worth a second replay. */
-export async function isLargeEtcd({ segments, backups = [] }: LogLocation): Promise<boolean> {
-  if (segments[0].format?.system !== 'etcd') return false;
-  const database = { path: join(dirname(segments[0].path), ETCD_DATABASE_PATH) };
+export async function isLargeHistory(location: LogLocation): Promise<boolean> {
+  const { segments, backups = [] } = location;
+  const [{ format }] = segments;
+  if (format?.openHistory === undefined) return false;
+  const database = { path: resolveBesideLog(location, format.database.path) };
   const files = [...segments, ...backups, database];
   const sizes = await Promise.all(files.map(({ path }) => readFileSize(path).catch(() => 0)));
   return sizes.reduce((sum, size) => sum + size) > 4 * CACHED_VALUE_BYTES_MAX;

@@ -1,23 +1,22 @@
 // Decides at which moment two states are compared, and how each is read.
 
+import { readStateAt } from '../log/replay/read-state.ts';
+import type { KeySource, StoredRevisions } from '../model/history.ts';
+import { isRevisionLog, type LogLocation, openHistory } from '../source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
-import { maxBigInt, minBigInt } from '../../lib/math.ts';
+import { minBigInt } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { openMember } from '../etcd/member.ts';
 import type { KeyState } from '../replay/key-state.ts';
 import { throwIfDifferentPrograms } from '../source/cluster-id.ts';
 import { createLogSource } from '../source/create-source.ts';
-import { readStateAt } from '../source/foreign/past-state.ts';
 import {
   detectStateFormat,
   isStateFile,
   readStateFileKeys,
   throwIfUnrecognizable,
 } from '../source/foreign/state-file.ts';
-import { isRevisionLog, type LogLocation } from '../source/locate.ts';
-import type { KeySource } from './key-diff.ts';
-import { createReplaySource, openStoredRevisions, type StoredRevisions } from './key-sources.ts';
+import { createReplaySource } from './key-sources.ts';
 
 /** Without `at` and `revision`, it means the newest state. */
 export interface Moment {
@@ -32,6 +31,7 @@ interface Side extends Moment {
   /** Undefined for a backup of Consul, Nomad or Vault. */
   readonly log: LogLocation | undefined;
   readonly database: StoredRevisions | undefined;
+  readonly doubts: readonly string[];
 }
 
 export type FindLog = (name: string) => Promise<LogLocation>;
@@ -40,33 +40,23 @@ export type Note = (text: string | undefined) => void;
 export async function openSide(moment: Moment, path: string, findLog: FindLog): Promise<Side> {
   const { name, at, revision } = moment;
   await throwIfUnrecognizable(path, name);
-  const isEtcdFile = (await detectStateFormat(path))?.system === 'etcd';
-  if (!isEtcdFile && (at ?? revision) === undefined && (await isStateFile(path)))
-    return { name, path, log: undefined, database: undefined };
-  if (isEtcdFile && typeof at === 'bigint')
+  const isRevisionFile = (await detectStateFormat(path))?.locateRevisions !== undefined;
+  if (!isRevisionFile && (at ?? revision) === undefined && (await isStateFile(path)))
+    return { name, path, log: undefined, database: undefined, doubts: [] };
+  if (isRevisionFile && typeof at === 'bigint')
     throw createUsageError(`${name} has revisions, but no log entries.`, [`Use ${name}@rev:REVISION.`]);
   const log = await findLog(name);
-  const usesDatabase = log.segments[0].format?.system === 'etcd' && at === undefined;
-  return {
-    ...moment,
-    path,
-    log,
-    database: usesDatabase ? await openStoredRevisions(openMember(log)) : undefined,
-  };
-}
-
-/** Returns the last index known to be committed. The log's commit index often trails what the database has applied. */
-export async function readEtcdCommitIndex(log: LogLocation): Promise<bigint> {
-  const database = await openMember(log)
-    .database.peek()
-    .catch(() => undefined);
-  return maxBigInt(await createLogSource(log).readCommitIndex(), database?.index ?? 0n);
+  const history = openHistory(log);
+  const database = at === undefined ? await history?.openStoredRevisions() : undefined;
+  const doubts = (await history?.listDoubts(database === undefined ? 'replay' : 'database')) ?? [];
+  return { ...moment, path, log, database, doubts };
 }
 
 /** Two members of one cluster are opened at the newest moment that both have. Errors: `usage`. */
 export async function openKeySources(a: Side, b: Side, note: Note): Promise<readonly [KeySource, KeySource]> {
+  const hasRevisions = ({ log }: Side) => log !== undefined && openHistory(log) !== undefined;
   await throwIfDifferentPrograms([a, b].flatMap(({ log }) => log ?? []));
-  if ((a.log?.segments[0].format?.system === 'etcd') !== (b.log?.segments[0].format?.system === 'etcd'))
+  if (hasRevisions(a) !== hasRevisions(b))
     throw createUsageError(`Only one of ${a.name} and ${b.name} is from etcd.`, ['Use files from the same program.']);
   const moment = await findCommonMoment(a, b, note);
   const [from, to] = [

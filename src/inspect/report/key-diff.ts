@@ -1,22 +1,13 @@
 // Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
 
+import type { KeySource } from '../model/history.ts';
 import { areBytesEqual, toBytes } from '../../lib/bytes.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import { describeObjectDiff } from '../systems/etcd/kubernetes/describe-object.ts';
-import { type BinaryKey, toBinaryKey } from '../systems/etcd/request.ts';
+import { toBinaryKey } from '../systems/etcd/request.ts';
 import { formatStoredValue } from '../systems/foreign-replay.ts';
 import { KeyTable } from './key-table.ts';
-
-/** One side of a comparison. */
-export interface KeySource {
-  /** The last entry in the state, or else etcd's revision. It is known after `hashKeys`. */
-  position: { readonly index?: bigint; readonly revision?: number | undefined };
-  /** Visits each key with a hash of all that is compared. A later visit replaces an earlier one; 0 means deleted. */
-  hashKeys(visit: (key: BinaryKey, hash: number) => void): Promise<void>;
-  /** Returns a function for each wanted key that loads it, because all values together may not fit in memory. */
-  findKeys(isWanted: (key: BinaryKey) => boolean): Promise<ReadonlyMap<BinaryKey, () => Promise<KeyStateItem>>>;
-}
 
 export interface KeyDifference {
   /** `rewritten` means that the value is the same, but its revisions, version or lease are not. */
@@ -31,13 +22,13 @@ export async function* diffKeys(
   prefix = '',
 ): AsyncGenerator<KeyDifference, void> {
   const binaryPrefix = toBinaryKey(toBytes(prefix));
-  const isSelected = (key: BinaryKey) => key.startsWith(binaryPrefix);
+  const isSelected = (key: string) => key.startsWith(binaryPrefix);
   const hashes = new KeyTable();
   for (const [side, source] of sources.entries())
     await source.hashKeys((key, hash) => {
       if (isSelected(key)) hashes.getRow(key)[side] = hash;
     });
-  const isDifferent = (key: BinaryKey) => {
+  const isDifferent = (key: string) => {
     const row = isSelected(key) ? hashes.getRow(key) : [];
     return row[0] !== row[1];
   };

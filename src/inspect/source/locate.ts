@@ -1,9 +1,10 @@
+import type { History } from '../model/history.ts';
+import type { LogLocation, SegmentFile, SegmentItem } from '../systems/log-format.ts';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { LogLocation, SegmentFile } from '../systems/log-format.ts';
 import { createUnreadableLogError } from './read-error.ts';
 import { listSnapshotFiles } from './snapshot-file.ts';
 
@@ -18,6 +19,11 @@ export function resolveBesideLog({ segments, defaultDirectory }: LogLocation, pa
 export function formatLogArguments({ path, segments, defaultDirectory }: LogLocation): string {
   const flag = defaultDirectory === undefined ? '' : ` --wal-dir ${quoteShellArg(dirname(segments[0].path))}`;
   return `${quoteShellArg(path)}${flag}`;
+}
+
+/** Returns undefined unless the system keeps past revisions outside its log. */
+export function openHistory(location: LogLocation): History<SegmentItem> | undefined {
+  return location.segments[0].format?.openHistory?.(location);
 }
 
 export function isRevisionLog({ segments }: LogLocation): boolean {

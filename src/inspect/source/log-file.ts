@@ -1,33 +1,14 @@
+import type { LogItem, SegmentItem } from '../systems/log-format.ts';
 import { type FileHandle, open } from 'node:fs/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { toRaftError } from '../../lib/errors.ts';
 import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/batch-crc.ts';
-import type { Problem } from '../../logfmt/damage.ts';
-import type { FrameHeader } from '../../logfmt/frame.ts';
-import { decodeFrameHeader, decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
+import { decodeFrameHeader, decodeFrameUnchecked, FRAME_HEADER_BYTES, type FrameHeader } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { TimeHint } from '../systems/foreign-replay.ts';
 import type { SegmentFile } from './locate.ts';
 import { createUnreadableLogError } from './read-error.ts';
 
-/** An entry or a damaged region of a log file. */
-export type LogItem =
-  /** The entry's command stays valid: it is a view of a buffer that is never reused. */
-  | {
-      readonly type: 'entry';
-      readonly frame: LogEntry;
-      /** Set if a later entry with the same index has replaced this one. Only in logs of other systems, such as etcd. */
-      readonly isOverwritten?: true;
-      /** The estimated time of the entry. Set only if the log has no timestamps and the user filters by time. */
-      readonly time?: TimeHint | undefined;
-    }
-  | { readonly type: 'problem'; readonly problem: Problem };
-
-export interface SegmentItem {
-  readonly segment: SegmentFile;
-  readonly item: LogItem;
-}
+export type { LogItem, SegmentItem };
 
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 

@@ -1,6 +1,16 @@
 // The interfaces through which the inspector reads and diagnoses foreign logs, which are the Raft logs of etcd,
 // Consul, Nomad and Vault. A "state" is a database or backup that holds the result of applying a log.
 
+import type { History } from '../model/history.ts';
+import type {
+  ForeignClock,
+  ForeignReplay,
+  ForeignReplayOptions,
+  RereadValue,
+  SavedReplay,
+  SavedStateSource,
+  TimeHint,
+} from './foreign-replay.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
@@ -9,14 +19,6 @@ import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recover
 import type { PrefixOptions } from '../report/tally.ts';
 import type { KeyUsage } from './etcd/key-usage.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
-import type {
-  ForeignClock,
-  ForeignReplay,
-  ForeignReplayOptions,
-  RereadValue,
-  SavedReplay,
-  SavedStateSource,
-} from './foreign-replay.ts';
 
 export interface SegmentFile {
   readonly path: string;
@@ -45,6 +47,24 @@ export interface LogLocation {
   readonly defaultDirectory?: string;
   /** Backups of the same etcd, which know parts of its past that the log and the database have lost. */
   readonly backups?: readonly { readonly path: string; readonly name: string }[];
+}
+
+/** An entry or a damaged region of a log file. */
+export type LogItem =
+  /** The entry's command stays valid: it is a view of a buffer that is never reused. */
+  | {
+      readonly type: 'entry';
+      readonly frame: LogEntry;
+      /** Set if a later entry with the same index has replaced this one. Only in logs of other systems, such as etcd. */
+      readonly isOverwritten?: true;
+      /** The estimated time of the entry. Set only if the log has no timestamps and the user filters by time. */
+      readonly time?: TimeHint | undefined;
+    }
+  | { readonly type: 'problem'; readonly problem: Problem };
+
+export interface SegmentItem {
+  readonly segment: SegmentFile;
+  readonly item: LogItem;
 }
 
 export interface ForeignLogVisitor {
@@ -192,6 +212,8 @@ export interface StateFormat {
     reread: RereadValue,
     request: StateFileRequest,
   ): ReadSteps<SavedReplay | undefined>;
+  /** Defined if the file holds past revisions. Returns the location at which they are read as a log. */
+  locateRevisions?(path: string, name: string): LogLocation;
   /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[], report: StateReport): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
@@ -251,7 +273,9 @@ export interface ForeignFormat {
   /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly database: { readonly path: string; readonly format: StateFormat };
   /** Lists the saved states from which a replay can start, newest first. */
-  listSavedStates(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
+  listSavedStates?(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
+  /** Replaces `listSavedStates` if the database and backups hold past revisions, and not just one state. */
+  openHistory?(location: LogLocation): History<SegmentItem>;
   /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
   readonly formatValue?: (value: Uint8Array) => string | undefined;
   readonly planRecovery: PlanRecovery;

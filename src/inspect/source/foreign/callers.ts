@@ -37,7 +37,7 @@ export function createCallerNamer(reader: ForeignReader, segment: SegmentFile): 
 
 async function readSnapshotTokens({ path, format }: SegmentFile, tokens: NomadTokens): Promise<void> {
   const { HashicorpReplay } = await import('../../systems/hashicorp/program-replay.ts');
-  for (const savedState of (await format?.listSavedStates(createServerFiles(dirname(path)))) ?? []) {
+  for (const savedState of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
     const replay = (await savedState.read(() => false))?.replay;
     if (replay instanceof HashicorpReplay) for (const token of replay.tokens.current.values()) tokens.add(token);
   }

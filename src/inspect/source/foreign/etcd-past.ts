@@ -1,23 +1,18 @@
 // Joins the three sources of an etcd's past: the old revisions in its database, its log, and its backups. It finds the
 // entries after which the exact state is known, so that a replay can start there. A replay never crosses a gap.
 
-import { basename, dirname, join } from 'node:path';
+import { ASK_FOR_ONE_KEY, type StatePlan, UnknownStateError } from '../../model/history.ts';
+import { formatLogArguments, isRevisionLog, type LogLocation } from '../locate.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { createUnreadableFileError, DatabaseFile } from '../../etcd/database-file.ts';
-import { openMember } from '../../etcd/member.ts';
 import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
-import { openEtcdDatabase } from '../../systems/etcd/history/records.ts';
-import { ETCD_REVISIONS_FORMAT } from '../../systems/etcd/history/revision-log.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
-import { ETCD_DATABASE_PATH } from '../../systems/etcd/member-files.ts';
 import { type PastMoment } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
-import { isRevisionLog, type LogLocation } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { readForeignBatches } from './read.ts';
-import { runFileParser } from './server-files.ts';
 
 /** A database or a backup. */
 export interface PastFile extends DatabaseSurvey {
@@ -40,6 +35,13 @@ interface Place {
   readonly logEnd: bigint;
 }
 
+interface PastSources {
+  readonly location: LogLocation;
+  readonly database: DatabaseFile;
+  readonly backups: readonly DatabaseFile[];
+  shouldUseDatabase(): Promise<boolean>;
+}
+
 export interface PastOptions {
   readonly signal?: AbortSignal | undefined;
   /** A larger file makes the search fail with `too-large`. */
@@ -48,41 +50,6 @@ export interface PastOptions {
 
 /** How many anchors are tried. Each attempt replays the log. */
 const ANCHOR_ATTEMPTS_MAX = 3;
-
-/** Returns the location at which the revisions of a database or backup are read as a log. */
-export function locateRevisions(path: string, name: string): LogLocation {
-  const segment = { path, name: basename(name), firstIndex: undefined, format: ETCD_REVISIONS_FORMAT };
-  return { kind: 'file', path: name, segments: [segment], end: 'last' };
-}
-
-/** Returns 0 if there is no database of etcd. Call it before reading the log, which a running etcd writes first. */
-export async function readDatabaseIndex(location: LogLocation): Promise<bigint> {
-  if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return 0n;
-  const path = join(dirname(location.segments[0].path), ETCD_DATABASE_PATH);
-  return (await runFileParser(path, () => openEtcdDatabase(() => {})))?.index ?? 0n;
-}
-
-/** Whether this is a log of etcd whose database is from another cluster, or from before a restore. */
-export async function isBesideMismatchedDatabase(location: LogLocation): Promise<boolean> {
-  if (location.segments[0].format?.system !== 'etcd' || isRevisionLog(location)) return false;
-  return await openMember(location)
-    .judgeDatabase()
-    .then(({ trust }) => trust === 'other-history');
-}
-
-/** Whether the log has every entry that the database beside it has applied or, with `upTo`, those up to that index. */
-export async function reachesDatabase(
-  location: LogLocation,
-  { upTo, signal }: Pick<PastOptions, 'signal'> & { readonly upTo?: bigint | undefined } = {},
-): Promise<boolean> {
-  const databaseIndex = await readDatabaseIndex(location);
-  let lastIndex = 0n;
-  for await (const batch of readForeignBatches(location, { signal })) {
-    for (const { item } of batch) if (item.type === 'entry' && item.frame.index === lastIndex + 1n) lastIndex++;
-    if (lastIndex >= databaseIndex || lastIndex >= (upTo ?? databaseIndex)) return true;
-  }
-  return databaseIndex === 0n;
-}
 
 /** Loads the keys of a file, by default at its last revision. Returns undefined if it has changed too much. */
 export async function readPastKeys(
@@ -116,7 +83,8 @@ export class EtcdPast {
   }
 
   /** Errors: `damaged` or `usage` for a backup that is damaged or of another cluster; `too-large`. */
-  static async open(location: LogLocation, { signal, stateBytesMax }: PastOptions = {}): Promise<EtcdPast> {
+  static async open(member: PastSources, { signal, stateBytesMax }: PastOptions = {}): Promise<EtcdPast> {
+    const { location } = member;
     const survey = async (source: DatabaseFile): Promise<PastFile | undefined> => {
       const { path, name } = source;
       if (stateBytesMax !== undefined && (await readFileSize(path).catch(() => 0)) > stateBytesMax)
@@ -124,7 +92,6 @@ export class EtcdPast {
       const result = await source.read((database) => surveyDatabase(database, location.backups !== undefined));
       return result && { ...result, source, path, name };
     };
-    const member = openMember(location);
     const surveyed = await survey(member.database);
     const database = (await member.shouldUseDatabase()) ? surveyed : undefined;
     if (database === undefined && isRevisionLog(location)) throw createUnreadableFileError(location.path);
@@ -183,6 +150,41 @@ export class EtcdPast {
       isOpen && i === ranges.length - 1 ? `${first} and later` : `${first} to ${last}`,
     );
     return texts.join(', and ');
+  }
+
+  /** Plans a replay up to `index` from the newest start that is not after `startIndexMax`. */
+  async planState(index = BigInt(Number.MAX_SAFE_INTEGER), startIndexMax?: bigint): Promise<StatePlan> {
+    const location = this.#location;
+    return {
+      starts: (await this.listStarts(index)).filter((start) => start.index <= (startIndexMax ?? start.index)),
+      appliedIndex: this.database?.index,
+      createUnknownStateError: (moment) => this.createUnknownStateError(moment),
+      suggestAlternatives: async () => {
+        const revisions = isRevisionLog(location) ? '' : await this.describeKnownRevisions();
+        return revisions
+          ? [`raft log state ${formatLogArguments(location)} --revision N   # for revisions ${revisions}`]
+          : [];
+      },
+    };
+  }
+
+  /** `moment` is a phrase such as `at revision 7`. */
+  async createUnknownStateError(moment: string): Promise<UnknownStateError> {
+    const location = this.#location;
+    const revisions = await this.describeKnownRevisions();
+    const firstIndex = isRevisionLog(location) ? undefined : (await this.listStarts()).at(-1)?.index;
+    const sentences = [
+      `The state ${isRevisionLog(location) && !moment.includes('revision') ? 'at that time' : moment} is not known.`,
+      revisions && `It is known for revisions ${revisions}.`,
+      firstIndex !== undefined && `The oldest known index is ${firstIndex}.`,
+      this.database === undefined && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
+    ];
+    const suggestions = [
+      ...(this.database === undefined ? ['If etcd is up, save a backup and add it: etcdctl snapshot save FILE'] : []),
+      'Add an older backup: --backup FILE',
+      ASK_FOR_ONE_KEY,
+    ];
+    return new UnknownStateError('unsupported', sentences.filter(Boolean).join(' '), { suggestions });
   }
 
   async #findPlaces(): Promise<readonly PlacedFile[]> {

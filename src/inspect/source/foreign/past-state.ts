@@ -1,33 +1,24 @@
 // Finds the state of etcd at a revision, and single keys at moments whose whole state is not known.
 
+import { type HistoryMoment, type KeysRequest, UnknownStateError } from '../../model/history.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
+import { EtcdMember } from '../../etcd/member.ts';
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import type { KeyState, KeyStateItem } from '../../replay/key-state.ts';
-import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
-import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
 import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
 import { createLogSource } from '../create-source.ts';
 import { isRevisionLog, type LogLocation } from '../locate.ts';
-import { EtcdPast, type PastFile, readPastKeys } from './etcd-past.ts';
-import { ASK_FOR_ONE_KEY, findLastEntryByTime, openStateReplay, UnknownStateError } from './state-replay.ts';
+import { type PastFile, readPastKeys } from './etcd-past.ts';
+import { findLastEntryByTime, openStateReplay } from './state-replay.ts';
 
-export interface StateQuery extends Omit<StateRequest, 'goal'> {
-  /** A revision of etcd, instead of `at`. */
-  readonly revision?: number | undefined;
-}
-
-/** Returns the keys of any log at an entry, a time or a revision. Errors: `usage`, `unsupported`, `damaged`. */
-export async function readStateAt(location: LogLocation, { revision, ...query }: StateQuery): Promise<KeyState> {
-  if (revision !== undefined) return await readStateAtRevision(location, revision, query);
-  if (!isRevisionLog(location)) return await readKeyState(createLogSource(location), query);
-  if (typeof query.at === 'bigint')
-    throw createUsageError(`${location.path} has revisions, but no log entries.`, ['Use --revision N.']);
-  const state = await readKeyState(createLogSource(location), query);
-  return { ...state, index: 0n, revision: Number(state.index) };
-}
-
-async function readStateAtRevision(location: LogLocation, revision: number, query: StateQuery): Promise<KeyState> {
-  if (location.segments[0].format?.system !== 'etcd') throw createUsageError('Only etcd has revisions. Use --at.');
-  const past = await EtcdPast.open(location);
+export async function readStateAtRevision(
+  member: EtcdMember,
+  format: ForeignFormat,
+  revision: number,
+  query: KeysRequest<SegmentItem>,
+): Promise<KeyState> {
+  const { location } = member;
+  const past = await member.readPast();
   const hasRevision = (each: PastFile | undefined) =>
     each && each.firstRevision <= revision && revision <= each.lastRevision;
   // Placing the backups in the log refuses those that it contradicts.
@@ -37,10 +28,10 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
   const lastRevision = past.files.at(-1)?.lastRevision ?? 0;
   const createTooLateError = (last: number) => createUsageError(`Revision ${revision} is after the last one, ${last}.`);
   if (isRevisionLog(location) && revision > lastRevision) throw createTooLateError(lastRevision);
-  if (isRevisionLog(location)) throw await UnknownStateError.create(location, past, `at revision ${revision}`);
+  if (isRevisionLog(location)) throw await past.createUnknownStateError(`at revision ${revision}`);
   // Replay the log from the newest file before that revision, or from its first entry.
   const base = (await past.placeFiles()).findLast((each) => each.lastRevision < revision && each.place !== undefined);
-  const replay = await openStateReplay(location, ETCD_LOG_FORMAT, query, { past, index: base?.index ?? 0n });
+  const replay = await openStateReplay(location, format, query, await past.planState(undefined, base?.index ?? 0n));
   let currentRevision = base?.lastRevision ?? 1;
   if (revision === currentRevision) return { index: 0n, term: 0n, revision, items: replay.listItems() };
   try {
@@ -52,36 +43,22 @@ async function readStateAtRevision(location: LogLocation, revision: number, quer
     }
   } catch (error) {
     if (!(error instanceof UnknownStateError) && !(error instanceof RaftError && error.code === 'damaged')) throw error;
-    throw await UnknownStateError.create(location, past, `at revision ${revision}`);
+    throw await past.createUnknownStateError(`at revision ${revision}`);
   }
   if (revision > lastRevision) throw createTooLateError(Math.max(currentRevision, lastRevision));
-  throw await UnknownStateError.create(location, past, `at revision ${revision}`);
-}
-
-/** Like `readStateAt`. If the whole state of etcd is not known, the result has only `key`, if that is known. */
-export async function readKeyAt(location: LogLocation, key: string, query: StateQuery): Promise<KeyState> {
-  try {
-    return await readStateAt(location, query);
-  } catch (error) {
-    if (!(error instanceof UnknownStateError)) throw error;
-    const item = await findKeyAt(location, key, query);
-    const index = typeof query.at === 'bigint' ? query.at : 0n;
-    if (item !== undefined) return { index, term: 0n, items: item === null ? [] : [item] };
-    throw new RaftError(error.code, `The files do not show the value of "${key}" at that moment. ${error.message}`, {
-      suggestions: error.suggestions.filter((each) => each !== ASK_FOR_ONE_KEY),
-    });
-  }
+  throw await past.createUnknownStateError(`at revision ${revision}`);
 }
 
 /** Returns null if the key did not exist, and undefined if the files prove neither that nor a value. */
-async function findKeyAt(
-  location: LogLocation,
+export async function findKeyAt(
+  member: EtcdMember,
   key: string,
-  { at, revision }: Pick<StateQuery, 'at' | 'revision'>,
+  { at, revision }: HistoryMoment,
 ): Promise<KeyStateItem | null | undefined> {
+  const { location } = member;
   if (revision !== undefined) {
     // A compaction keeps the value that each key has then, and that value dates from its revision.
-    const file = (await EtcdPast.open(location)).files.find(({ firstRevision }) => firstRevision > revision);
+    const file = (await member.readPast()).files.find(({ firstRevision }) => firstRevision > revision);
     const saved = file && (await readPastKeys(file, (each) => each === key, { revision: file.firstRevision }));
     return [...(saved?.replay.listItems() ?? [])].find((each) => each.key === key && (each.revision ?? 0) <= revision);
   }

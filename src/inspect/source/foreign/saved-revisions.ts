@@ -1,22 +1,19 @@
 // Weaves the revisions that only etcd's database or a backup has into the replay of its log.
 
+import type { AppliedBatches, AppliedEntry, ChangePlanRequest } from '../../model/history.ts';
+import { toRevisionLog } from '../../systems/etcd/history/revision-log.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { createUnreadableFileError } from '../../etcd/database-file.ts';
-import type { ChangeHistoryRequest, ReplayedEntry } from '../../replay/log-replay.ts';
-import type { ForeignEffect, TimeHint } from '../../systems/foreign-replay.ts';
+import type { TimeHint } from '../../systems/foreign-replay.ts';
 import { collectItems, throwIfHeapIsFull } from './bounded-memory.ts';
-import { locateRevisions, type PlacedFile, readPastKeys } from './etcd-past.ts';
+import { type PlacedFile, readPastKeys } from './etcd-past.ts';
 import { readForeignBatches } from './read.ts';
 
-export interface ChangeEntry extends ReplayedEntry<ForeignEffect> {
-  /** Whether the replay knows every key at this entry. */
-  readonly isExact: boolean;
-}
+type Batches = AppliedBatches<SegmentItem>;
 
-type Batches = AsyncIterable<readonly ChangeEntry[]>;
-
-interface WeaveOptions extends Pick<ChangeHistoryRequest, 'needsRestoredItems' | 'includesAllKeys' | 'signal'> {
-  readonly needsValue: (key: string) => boolean;
+interface WeaveOptions extends ChangePlanRequest {
+  readonly format: ForeignFormat;
 }
 
 /** `files` are ordered by age. Without `log`, an entry's index is its revision. */
@@ -48,7 +45,7 @@ export async function* weaveSavedRevisions(
     }
   }
   for await (const batch of log ?? []) {
-    let entries: ChangeEntry[] = [];
+    let entries: AppliedEntry<SegmentItem>[] = [];
     for (const entry of batch) {
       const { index } = entry.frame;
       if ((pending[0]?.index ?? index) < index) {
@@ -71,12 +68,12 @@ async function* replayRevisions(
   file: PlacedFile,
   { knownRevision, lastRevision }: { readonly knownRevision: number; readonly lastRevision: number },
   hidesIndexes: boolean,
-  { needsValue, needsRestoredItems, includesAllKeys, signal }: WeaveOptions,
+  { format, needsValue, needsRestoredItems, includesAllKeys, signal }: WeaveOptions,
 ): Batches {
   const startRevision = Math.max(knownRevision, file.firstRevision);
   const replay = (await readPastKeys(file, needsValue, { revision: startRevision }))?.replay;
   if (replay === undefined) throw createUnreadableFileError(file.name);
-  const location = locateRevisions(file.path, file.name);
+  const location = toRevisionLog(format, file.path, file.name);
   // An entry without changes carries the state, because the file may have no later revision.
   const frame = { offset: 0, index: hidesIndexes ? 0n : BigInt(startRevision), term: 0n, command: EMPTY_BYTES };
   const segmentItem = { segment: location.segments[0], item: { type: 'entry', frame } } as const;

@@ -1,118 +1,74 @@
-import { dirname } from 'node:path';
+import { createLogFiles } from './server-files.ts';
+import { formatLogArguments, getIndexName, type LogLocation, openHistory } from '../locate.ts';
+import { assert } from '../../../lib/assert.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
+import type { AppliedBatches, StatePlan } from '../../model/history.ts';
+import { applyEntries, type ReplayBase, type ResumePoint } from '../../log/replay/apply-entries.ts';
 import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-replay.ts';
+import type { LogReplay, StateRequest } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
-import type { ForeignFormat } from '../../systems/log-format.ts';
-import { getIndexName, isRevisionLog, type LogLocation } from '../locate.ts';
-import { createEntryRereader, throwIfHeapIsFull } from './bounded-memory.ts';
-import { EtcdPast, reachesDatabase, readDatabaseIndex } from './etcd-past.ts';
+import { createEntryRereader } from './bounded-memory.ts';
 import { ForeignRecorder } from './key-history.ts';
-import type { LastEntryEstimate } from './log-times.ts';
-import { readLogTimes } from './log-times.ts';
-import { beginsWithEmptyState, readForeignBatches } from './read.ts';
-import { createServerFiles } from './server-files.ts';
+import { type LastEntryEstimate, readLogTimes } from './log-times.ts';
 
 /**
  * Starts a replay that rebuilds the keys of etcd, Consul, Nomad or Vault as of the requested entry or time. It starts
  * from the newest saved state (a snapshot or database) at or before that entry. Reading `batches` throws
- * `unsupported` if the log's start was compacted and there is no such state. `base` chooses the state to start from.
+ * `unsupported` if the log's start was compacted and there is no such state. `chosenPlan` limits the starts.
  */
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
   { at: target, needsValue, progress }: Omit<StateRequest, 'goal'>,
-  base?: { readonly past: EtcdPast; readonly index: bigint },
+  chosenPlan?: StatePlan,
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
-  const past = base?.past ?? (await openPastIfNeeded(location, targetIndex));
-  const candidates =
-    (await past?.listStarts(targetIndex ?? BigInt(Number.MAX_SAFE_INTEGER))) ??
-    (await format.listSavedStates(createServerFiles(dirname(location.segments[0].path))));
-  const { saved, skippedIndexes } = await findSavedState(candidates, base?.index ?? targetIndex, needsValue);
+  const plan = chosenPlan ?? (await planState(location, format, targetIndex));
+  const { saved, skippedIndexes } = await findSavedState(plan.starts, targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
-  // Whether the server had data before the log's first entry, as after a restore.
-  let startsFromNonEmptyState = false;
-  const onInitialState = (isNonEmpty: boolean) => {
-    startsFromNonEmptyState = isNonEmpty;
+  let appliedIndex = start.index;
+  const resume = async ({ index, hadInitialData }: ResumePoint): Promise<ReplayBase> => {
+    // Each entry must directly follow the previous one, the saved state or, if there is none, an empty state.
+    if (index === appliedIndex + 1n && (saved !== undefined || !hadInitialData)) return { replay, isExact: true };
+    if (appliedIndex > start.index) throw await createLogGapError(location, appliedIndex, plan);
+    const moment = `after ${targetIndex === undefined ? 'the last entry' : `index ${targetIndex}`}`;
+    const firstKnownIndex = skippedIndexes.findLast((each) => each >= index - 1n);
+    throw (await plan.createUnknownStateError?.(moment)) ?? createUnknownStateError(location, firstKnownIndex);
   };
-  const createError = async (firstKnownIndex: bigint | undefined) =>
-    past === undefined
-      ? createUnknownStateError(location, firstKnownIndex)
-      : await UnknownStateError.create(
-          location,
-          past,
-          `after ${targetIndex === undefined ? 'the last entry' : `index ${targetIndex}`}`,
-        );
-  async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
-    let { index: appliedIndex } = start;
-    for await (const batch of readForeignBatches(location, { onInitialState })) {
-      throwIfHeapIsFull();
-      for (const segmentItem of batch) {
-        progress?.(segmentItem);
-        const { item } = segmentItem;
-        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= appliedIndex) continue;
-        const { frame } = item;
-        if (appliedIndex === targetIndex) return;
-        const isContiguous = frame.index === appliedIndex + 1n;
-        // The first entry to apply must directly follow the saved state or, if there is none, an empty state.
-        if (appliedIndex === start.index && (!isContiguous || (saved === undefined && startsFromNonEmptyState)))
-          throw await createError(skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
-        if (!isContiguous) throw await createLogGapError(location, appliedIndex, past);
+  async function* applyUpToTarget(): AppliedBatches<SegmentItem> {
+    yield* applyEntries(location, {
+      range: { after: start.index, last: targetIndex },
+      isStepwise: true,
+      progress,
+      resume,
+      apply(_, frame, { path }) {
+        assert(frame.index === appliedIndex + 1n, 'a state is never replayed across a gap');
         appliedIndex = frame.index;
-        const effect = replay.apply(frame, false, createEntryRereader(segmentItem.segment.path, format, frame));
+        const effect = replay.apply(frame, false, createEntryRereader(path, format, frame));
         if (effect.isUncertain === true) throw createUncertainEntryError(frame.index);
-        yield [{ segmentItem, frame, effect }];
-      }
-    }
+        return effect;
+      },
+    });
     // The database has applied the requested entry, so the log has lost its end.
-    if (targetIndex !== undefined && appliedIndex < targetIndex && targetIndex <= (past?.database?.index ?? 0n))
-      throw await createLogGapError(location, appliedIndex, past);
+    if (targetIndex !== undefined && appliedIndex < targetIndex && targetIndex <= (plan.appliedIndex ?? 0n))
+      throw await createLogGapError(location, appliedIndex, plan);
   }
   return {
     startPosition: start,
     note: estimate && describeTimeUncertainty(estimate, getIndexName(location)),
     gaps: { startIndex: start.index, isInitialStateUnknown: false, indexesAfterGaps: [] },
-    batches: applyEntries(),
+    batches: applyUpToTarget(),
     listItems: () => replay.listItems(),
     listObjects: () => replay.listObjects?.() ?? [],
     createRecorder: (options) => new ForeignRecorder(format, options),
   };
 }
 
-/** Searching etcd's past reads each file several times, so it is skipped if the log or the database suffices. */
-async function openPastIfNeeded(location: LogLocation, upTo: bigint | undefined) {
-  if (location.segments[0].format?.system !== 'etcd') return undefined;
-  const isLogEnough =
-    !isRevisionLog(location) &&
-    location.backups === undefined &&
-    (upTo === undefined || ((await beginsWithEmptyState(location)) && (await reachesDatabase(location, { upTo }))));
-  return isLogEnough ? undefined : await EtcdPast.open(location);
-}
-
-export const ASK_FOR_ONE_KEY = 'The value of a single key may still be known: raft log state … --value KEY';
-
-/** The files of an etcd do not show its whole state at some moment. A single key may still be known. */
-export class UnknownStateError extends RaftError {
-  /** `moment` is a phrase such as `at revision 7`. */
-  static async create(location: LogLocation, past: EtcdPast, moment: string): Promise<UnknownStateError> {
-    const revisions = await past.describeKnownRevisions();
-    const firstIndex = isRevisionLog(location) ? undefined : (await past.listStarts()).at(-1)?.index;
-    const sentences = [
-      `The state ${isRevisionLog(location) && !moment.includes('revision') ? 'at that time' : moment} is not known.`,
-      revisions && `It is known for revisions ${revisions}.`,
-      firstIndex !== undefined && `The oldest known index is ${firstIndex}.`,
-      past.database === undefined && 'The database beside the log is missing or damaged, or etcd keeps writing to it.',
-    ];
-    const suggestions = [
-      ...(past.database === undefined ? ['If etcd is up, save a backup and add it: etcdctl snapshot save FILE'] : []),
-      'Add an older backup: --backup FILE',
-      ASK_FOR_ONE_KEY,
-    ];
-    return new UnknownStateError('unsupported', sentences.filter(Boolean).join(' '), { suggestions });
-  }
+async function planState(location: LogLocation, format: ForeignFormat, index: bigint | undefined): Promise<StatePlan> {
+  const plan = await format.openHistory?.(location).planState(index);
+  return plan ?? { starts: (await format.listSavedStates?.(createLogFiles(location))) ?? [] };
 }
 
 function describeTimeUncertainty(
@@ -153,12 +109,10 @@ function createUncertainEntryError(index: bigint): RaftError {
   );
 }
 
-async function createLogGapError(location: LogLocation, lastIndex: bigint, past?: EtcdPast): Promise<RaftError> {
-  const quotedPath = quoteShellArg(location.path);
-  const revisions = isRevisionLog(location) ? undefined : await past?.describeKnownRevisions();
-  const alternatives = revisions ? [`raft log state ${quotedPath} --revision N   # for revisions ${revisions}`] : [];
+async function createLogGapError(location: LogLocation, lastIndex: bigint, plan: StatePlan): Promise<RaftError> {
+  const alternatives = (await plan.suggestAlternatives?.()) ?? [];
   return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastIndex}.`, {
-    suggestions: [...alternatives, `raft log verify ${quotedPath}`],
+    suggestions: [...alternatives, `raft log verify ${formatLogArguments(location)}`],
   });
 }
 
@@ -167,8 +121,8 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
   return firstKnownIndex === undefined
     ? new RaftError('unsupported', `${reason}, and there is no complete state next to it.`, {
         suggestions: [
-          `raft log verify ${quoteShellArg(location.path)}`,
-          ...(location.segments[0].format?.system === 'etcd' ? ['Or add a backup: --backup FILE'] : []),
+          `raft log verify ${formatLogArguments(location)}`,
+          ...(openHistory(location) ? ['Or add a backup: --backup FILE'] : []),
         ],
       })
     : new RaftError('unsupported', `${reason}, so the state is only known from index ${firstKnownIndex} on.`, {
@@ -178,7 +132,7 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
 
 /** Finds the last entry written by `time`. Throws `usage` if the timestamps in the log do not determine it. */
 export async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
-  const databaseIndex = await readDatabaseIndex(location);
+  const databaseIndex = (await openHistory(location)?.readAppliedIndex()) ?? 0n;
   const { times, lastIndex } = await readLogTimes(location);
   const estimate = times.findLastEntryAt(time.getTime(), lastIndex);
   // If the log has lost its end, the entries that only the database has applied may be older than `time` too.

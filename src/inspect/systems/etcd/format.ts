@@ -1,7 +1,9 @@
 // Tells the log inspector how to read etcd's write-ahead log and its database.
 
+import { openEtcdHistory } from '../../etcd/history/open-history.ts';
+import { toRevisionLog } from './history/revision-log.ts';
+import type { ForeignFormat, LogLocation, StateFormat } from '../log-format.ts';
 import { planEtcdRecovery } from '../../etcd/startup/plan-recovery.ts';
-import type { ForeignFormat, StateFormat } from '../log-format.ts';
 import { suggestFileRestore, suggestOtherBackup } from './advice/procedures.ts';
 import { diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
@@ -32,6 +34,7 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   readDiskUsage: readEtcdDiskUsage,
   findClientFlags: async (files) => formatTlsFlags(await findInstallationOfFiles(files)),
   readKeys: readFileKeys,
+  locateRevisions,
   suggestRepair: (quotedPath, _, report: EtcdDatabaseReport) => suggestOtherBackup(quotedPath, report),
   suggestUsage: suggestFileRestore,
   missingLogCase: {
@@ -70,18 +73,15 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createWritesExtractor: createEtcdWritesExtractor,
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
-  listSavedStates: (files) => [
-    {
-      read: (needsValue) =>
-        files.read(ETCD_DATABASE_PATH, (fileBytes, reread) =>
-          readFileKeys(needsValue, reread, { fileBytes, name: 'db' }),
-        ),
-    },
-  ],
+  openHistory: (location) => openEtcdHistory(location, ETCD_LOG_FORMAT),
   formatValue: formatKubernetesValue,
   planRecovery: planEtcdRecovery,
   diagnoseStartup: diagnoseEtcdStartup,
 };
+
+export function locateRevisions(path: string, name: string): LogLocation {
+  return toRevisionLog(ETCD_LOG_FORMAT, path, name);
+}
 
 function parseIndexFromName(name: string, pattern: RegExp): bigint | undefined {
   const digits = pattern.exec(name)?.[1];

@@ -114,14 +114,13 @@ export function isDatabaseMismatched({ database, wal }: Pick<MemberFiles, 'datab
   return !databaseIds.some((id) => id === wal.memberId || wal.changedMemberIds.has(id));
 }
 
-/** Like `isDatabaseMismatched`, but reads only the head of the log if the database lists the member that wrote the log. */
-export async function hasMismatchedDatabase(files: ServerFiles, database: EtcdDatabaseReport): Promise<boolean> {
+/** Returns the ID of the member that wrote the log. */
+export async function readLogMemberId(files: ServerFiles): Promise<string | undefined> {
   const [name] = await listWalNames(files);
-  if (name === undefined) return false;
+  if (name === undefined) return undefined;
   const head = new StartupWalReader();
   await files.read(name, (bytes) => head.read({ name, fileBytes: Math.min(bytes, WAL_HEAD_BYTES), isLast: false }));
-  if (head.memberId === undefined || database.members.some(({ id }) => id === head.memberId)) return false;
-  return isDatabaseMismatched(await readMemberFiles(files, database));
+  return head.memberId;
 }
 
 async function listWalNames(files: ServerFiles): Promise<readonly string[]> {

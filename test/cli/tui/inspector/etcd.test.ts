@@ -1,5 +1,5 @@
+import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
 import { expect, it, onTestFinished } from 'vitest';
-import { locateRevisions } from '../../../../src/inspect/source/foreign/etcd-past.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { locateDamagedEtcd } from '../../../support/damaged-etcd.ts';

@@ -1,3 +1,5 @@
+import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
+import { readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { cpSync, mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,8 +10,6 @@ import type { KeyState } from '../../../../src/inspect/replay/key-state.ts';
 import type { ChangeHistoryRequest, ReplaySource } from '../../../../src/inspect/replay/log-replay.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { throwIfHeapIsFull } from '../../../../src/inspect/source/foreign/bounded-memory.ts';
-import { locateRevisions } from '../../../../src/inspect/source/foreign/etcd-past.ts';
-import { readStateAt } from '../../../../src/inspect/source/foreign/past-state.ts';
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';

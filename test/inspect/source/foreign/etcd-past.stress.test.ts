@@ -1,3 +1,5 @@
+import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
+import { readKeyAt, readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,8 +8,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../../../src/inspect/replay/key-state.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import { locateRevisions } from '../../../../src/inspect/source/foreign/etcd-past.ts';
-import { readKeyAt, readStateAt } from '../../../../src/inspect/source/foreign/past-state.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';

@@ -1,9 +1,9 @@
+import { readStateAt, type StateQuery } from '../../../../src/inspect/log/replay/read-state.ts';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import { valueToText } from '../../../../src/inspect/replay/key-state.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import { readStateAt, type StateQuery } from '../../../../src/inspect/source/foreign/past-state.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';

@@ -1,6 +1,8 @@
 // Presents the revisions in a database or backup of etcd as a log, so that every view of a log works on it. Each
 // revision after the last compaction becomes the request that makes its changes. Its index is the revision.
 
+import { basename } from 'node:path';
+import type { ForeignFormat, ForeignLogVisitor, ForeignReader, LogLocation } from '../../log-format.ts';
 import { concatBytes } from '../../../../lib/bytes.ts';
 import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
@@ -16,17 +18,19 @@ import {
   TxnRequest,
 } from '../../../etcd/format/messages.ts';
 import { ForeignDetails, type LogEntry } from '../../foreign-entry.ts';
-import type { ForeignFormat, ForeignLogVisitor, ForeignReader } from '../../log-format.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from '../describe-entry.ts';
-import { ETCD_LOG_FORMAT } from '../format.ts';
 import { isTombstone, REVISION_KEY_BYTES } from '../replay/revisions.ts';
 import { toKeyBytes } from '../request.ts';
 import { decodeRecord, type KeyRecord, openEtcdDatabase } from './records.ts';
 
-const { layout: _, ...SHARED_WITH_LOG } = ETCD_LOG_FORMAT;
+/** Returns the location at which the revisions of a file are read. `walFormat` supplies what they share with a WAL. */
+export function toRevisionLog(walFormat: ForeignFormat, path: string, name: string): LogLocation {
+  const { layout: _, ...shared } = walFormat;
+  const segment = { path, name: basename(name), firstIndex: undefined, format: { ...shared, ...REVISIONS_FORMAT } };
+  return { kind: 'file', path: name, segments: [segment], end: 'last' };
+}
 
-export const ETCD_REVISIONS_FORMAT: ForeignFormat = {
-  ...SHARED_WITH_LOG,
+const REVISIONS_FORMAT: Partial<ForeignFormat> = {
   isNumberedByRevision: true,
   canIndexesRepeat: false,
   recordsClusterId: false,
@@ -34,7 +38,6 @@ export const ETCD_REVISIONS_FORMAT: ForeignFormat = {
   measureRecord,
   decodeEntry: (bytes, offset, otherRecords = []) =>
     toRevisionEntry([...otherRecords, bytes].map((each) => decodeRecordAt(each, offset))),
-  listSavedStates: () => [],
 };
 
 export function describeCompleteness(revisions: string): string {

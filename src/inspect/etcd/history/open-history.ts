@@ -1,0 +1,56 @@
+import { EtcdMember, openMember } from '../member.ts';
+import { findKeyAt, readStateAtRevision } from '../../source/foreign/past-state.ts';
+import type { ChangePlan, ChangePlanRequest, History, StatePlan } from '../../model/history.ts';
+import { openStoredRevisions } from './stored-keys.ts';
+import type { ForeignFormat, LogLocation, SegmentItem } from '../../systems/log-format.ts';
+import type { SavedStateSource } from '../../systems/foreign-replay.ts';
+import { weaveSavedRevisions } from '../../source/foreign/saved-revisions.ts';
+
+/** The view of a member that the replay and the tools use. */
+export function openEtcdHistory(location: LogLocation, format: ForeignFormat): History<SegmentItem> {
+  const member = openMember(location);
+  return {
+    planState: (index) => planState(member, index),
+    // The inspector reads no saved revisions. It needs a fresh view each time, because it follows a growing log.
+    planChanges: (request) =>
+      planChanges(request.includesSavedRevisions ? member : openMember({ ...location }), format, request),
+    readRevision: (revision, request) => readStateAtRevision(member, format, revision, request),
+    findKey: (key, moment) => findKeyAt(member, key, moment),
+    openStoredRevisions: () => openStoredRevisions(member),
+    readAppliedIndex: () => member.readAppliedIndex(),
+    listDoubts: (basis) => member.listDoubts(basis),
+  };
+}
+
+/** Searching the past reads each file several times, so it is skipped if the log or the database suffices. */
+async function planState(member: EtcdMember, index: bigint | undefined): Promise<StatePlan> {
+  const { log, database, backups } = member;
+  if (log === undefined || backups.length > 0 || (index !== undefined && !(await member.isLogEnough({ upTo: index }))))
+    return await (await member.readPast()).planState(index);
+  const read: SavedStateSource['read'] = async (needsValue) => {
+    const saved = await database.readKeys(needsValue);
+    return (await member.shouldUseDatabase()) ? saved : undefined;
+  };
+  return { starts: [{ read }] };
+}
+
+async function planChanges(
+  member: EtcdMember,
+  format: ForeignFormat,
+  request: ChangePlanRequest,
+): Promise<ChangePlan<SegmentItem>> {
+  if (member.backups.length === 0 && (await member.isLogEnough(request))) return { starts: [] };
+  const past = await member.readPast(request);
+  const starts = await past.listStarts();
+  if (request.includesSavedRevisions !== true) return { starts };
+  const [files, revisions] = [await past.placeFiles(), await past.describeKnownRevisions()];
+  const reports = await Promise.all(files.map(({ source }) => source.check()));
+  const extent = reports.some((report) => report?.condition === 'damaged') ? 'changes' : 'every change';
+  return {
+    starts,
+    note: revisions
+      ? `The files contain ${extent} in revisions ${revisions}. Other changes may be missing.`
+      : undefined,
+    addSavedChanges: (log) => weaveSavedRevisions(files, member.log && log, { ...request, format }),
+  };
+}
