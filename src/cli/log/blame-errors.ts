@@ -1,5 +1,6 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
+import type { WalDirFlag } from './wal-dir-flag.ts';
 import { readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { suggestKeyLookup } from '../../inspect/replay/blame.ts';
@@ -14,7 +15,7 @@ import { findEtcdDatabase, findLog } from './find-log.ts';
 
 const SUGGESTED_KEYS_MAX = 5;
 
-interface BlameFlags {
+interface BlameFlags extends WalDirFlag {
   readonly dir?: string | undefined;
   readonly backup?: readonly string[] | undefined;
 }
@@ -82,6 +83,7 @@ function formatBlameCommand(key: string, log: string): string {
 }
 
 /** Formats a log as shell arguments. It includes the backups, because a suggested key may exist only in them. */
-function formatLog(name: string, { backup = [] }: BlameFlags): string {
-  return [name, ...backup.flatMap((file) => ['--backup', file])].map((arg) => quoteShellArg(arg)).join(' ');
+function formatLog(name: string, { backup = [], 'wal-dir': walDirectory }: BlameFlags): string {
+  const walFlag = walDirectory === undefined ? [] : ['--wal-dir', walDirectory];
+  return [name, ...walFlag, ...backup.flatMap((file) => ['--backup', file])].map((arg) => quoteShellArg(arg)).join(' ');
 }

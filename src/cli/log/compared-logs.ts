@@ -95,6 +95,6 @@ async function findLogs(names: readonly string[], { flags, note, requireLog }: D
   return { logs, namesWithoutLog };
 }
 
-function isDirectory(path: string): boolean {
+export function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }

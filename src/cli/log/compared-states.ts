@@ -1,5 +1,6 @@
 // Resolves the arguments of `raft log diff --keys`: PATH, PATH@INDEX, PATH@TIME or PATH@rev:N.
 
+import { isDirectory } from './compared-logs.ts';
 import type { KeySource } from '../../inspect/model/history.ts';
 import { existsSync } from 'node:fs';
 import { type FindLog, type Moment, type Note, openKeySources, openSide } from '../../inspect/report/key-comparison.ts';
@@ -34,4 +35,9 @@ export async function openComparedStates(
   const open = async (moment: Moment) => await openSide(moment, await getReadablePath(moment.name), findLog);
   const [a, b] = [await open(parseMoment(first)), await open(parseMoment(second))];
   return { names: [a.name, b.name], doubts: [...a.doubts, ...b.doubts], sources: await openKeySources(a, b, note) };
+}
+
+/** Counts the different directories that the arguments name. */
+export function countDirectories(args: readonly string[]): number {
+  return new Set(args.map((arg) => parseMoment(arg).name).filter(isDirectory)).size;
 }

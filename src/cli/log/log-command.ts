@@ -1,3 +1,4 @@
+import { chooseLogFinder, type WalDirFlag } from './wal-dir-flag.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/source/locate.ts';
@@ -48,9 +49,9 @@ export abstract class LogCommand extends BaseCommand {
   /** Like `requireLog`, but also accepts a database or backup of etcd, and adds the files of `--backup`. */
   protected async requirePast(
     name: string,
-    flags: { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
+    flags: WalDirFlag & { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
   ): Promise<ResolvedLog> {
-    const log = (await findEtcdDatabase(name)) ?? (await this.requireLog(name, flags.dir));
+    const log = (await findEtcdDatabase(name)) ?? (await this.requireLog(name, flags.dir, chooseLogFinder(flags)));
     await this.checkSources(log.location, 'headers');
     return { ...log, location: await addBackups(log.location, flags.backup) };
   }

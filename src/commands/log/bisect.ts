@@ -1,3 +1,4 @@
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
@@ -53,6 +54,7 @@ defineMachine.`;
     when: Flags.string({ description: 'The condition, in CEL.', helpValue: 'CONDITION', required: true }),
     ...replayMachineFlag,
     ...backupFlag,
+    ...walDirFlag,
     ...secretsFlags,
     ...dirFlags,
   };

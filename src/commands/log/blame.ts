@@ -1,3 +1,4 @@
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
@@ -47,6 +48,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       multipleNonGreedy: true,
     }),
     ...backupFlag,
+    ...walDirFlag,
     ...secretsFlags,
     ...dirFlags,
   };

@@ -1,3 +1,5 @@
+import { chooseLogFinder, type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { countDirectories, openComparedStates } from '../../cli/log/compared-states.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -6,7 +8,6 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { type ComparedLogs, openComparedLogs } from '../../cli/log/compared-logs.ts';
-import { openComparedStates } from '../../cli/log/compared-states.ts';
 import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -73,6 +74,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       dependsOn: ['keys'],
     }),
     ...backupFlag,
+    ...walDirFlag,
     ...secretsFlags,
     // Older scripts may pass this flag. It is ignored, because the results hold for any number of voters.
     voters: integerFlag({ hidden: true, min: 1, max: MEMBERS_MAX }),
@@ -81,9 +83,13 @@ cluster at their newest common revision. The exit code is 3 if there are differe
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogDiff);
+    if (flags['wal-dir'] !== undefined && countDirectories(argv.map(String)) > 1)
+      throw createUsageError('--wal-dir names the log of one data directory.', [
+        "To compare several members, put each log in a copy's member/wal.",
+      ]);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
-    const requireLog = (name: string) => this.requireLog(name, flags.dir);
+    const requireLog = (name: string) => this.requireLog(name, flags.dir, chooseLogFinder(flags));
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
     const compared = await openComparedLogs(given, { flags, note: this.note, requireLog });
     const masker = this.createMasker(flags);
@@ -160,7 +166,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   }
 }
 
-interface KeysFlags {
+interface KeysFlags extends WalDirFlag {
   readonly prefix?: string | undefined;
   readonly backup?: readonly string[] | undefined;
   readonly dir?: string | undefined;

@@ -1,3 +1,4 @@
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
@@ -55,6 +56,7 @@ on a live node, where a write in progress does not count as damage.`;
     }),
     ...replayMachineFlag,
     ...backupFlag,
+    ...walDirFlag,
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,

@@ -1,3 +1,4 @@
+import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
@@ -79,6 +80,7 @@ defineMachine.`;
     })(),
     ...replayMachineFlag,
     ...backupFlag,
+    ...walDirFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -198,7 +200,7 @@ defineMachine.`;
   }
 }
 
-interface StateFlags {
+interface StateFlags extends WalDirFlag {
   readonly at?: bigint | Date | undefined;
   readonly revision?: number | undefined;
   readonly secrets?: boolean;

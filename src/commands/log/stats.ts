@@ -1,3 +1,4 @@
+import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
@@ -52,6 +53,7 @@ backup, counts rows by type or key prefix.`;
       description: "Mask passwords, tokens and private keys in other systems' logs. This is the default.",
     },
     ...selectionFlags,
+    ...walDirFlag,
     ...dirFlags,
   };
 
@@ -76,7 +78,7 @@ backup, counts rows by type or key prefix.`;
       const backup = { file: log, index, term, groups: listGroupsBySize(rows) };
       return this.printResult({ backup }, () => renderBackupStats(log, index, backup.groups));
     }
-    const { location, writerStatus } = await this.requireLog(log, flags.dir);
+    const { location, writerStatus } = await this.requireLog(log, flags.dir, chooseLogFinder(flags));
     const selection = await resolveSelection(location, flags, this.note);
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
     const masker = this.createMasker(flags, /* isForPrograms */ false);

@@ -1,3 +1,4 @@
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { openHistory } from '../../inspect/source/locate.ts';
 import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
@@ -62,6 +63,7 @@ cluster is modified.`;
     }),
     secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets.' }),
     ...backupFlag,
+    ...walDirFlag,
   };
 
   async run(): Promise<void> {

@@ -1,9 +1,10 @@
+import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { defineLogArgument, openPackedFile, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
-import { defineLogArgument, findLog, openPackedFile } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -44,7 +45,7 @@ directory, a final object says whether the server would start, in fields such as
   static override args = defineLogArgument('A snapshot, database or backup file');
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
-  static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...dirFlags };
+  static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...walDirFlag, ...dirFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
@@ -52,13 +53,12 @@ directory, a final object says whether the server would start, in fields such as
     const verify = async (name: string) => {
       const stateFile = await verifyStateFile(name);
       if (stateFile !== undefined) this.#printStateFileReport(stateFile);
-      return stateFile?.report.ok ?? (await this.#verifyLog(name, flags.dir));
+      return stateFile?.report.ok ?? (await this.#verifyLog(await chooseLogFinder(flags)(name, flags.dir, this.note)));
     };
     if (!(await checkEachLog(names, verify))) this.exit(getExitCode('damaged'));
   }
 
-  async #verifyLog(name: string, dir: string | undefined): Promise<boolean> {
-    const { location, writerStatus } = await findLog(name, dir, this.note);
+  async #verifyLog({ location, writerStatus }: ResolvedLog): Promise<boolean> {
     const outcome = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writerStatus, onProgress: bar.update });
       for (;;) {

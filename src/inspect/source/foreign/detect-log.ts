@@ -1,4 +1,8 @@
+import { assert } from '../../../lib/assert.ts';
+import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
+import { createUnreadableLogError } from '../read-error.ts';
 import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { maxBigInt } from '../../../lib/math.ts';
@@ -30,6 +34,28 @@ export async function detectLog(path: string): Promise<LogLocation> {
       });
     throw error;
   });
+}
+
+/** Locates the log of the etcd member in `path`, which runs with `--wal-dir`. Errors: `no-such-file`. */
+export async function locateLogOnOtherDisk(path: string, walDirectory: string): Promise<LogLocation> {
+  const { layout } = ETCD_LOG_FORMAT;
+  assert(layout !== undefined, 'a WAL has several files');
+  const log = await locateSegmentedLog(walDirectory, ETCD_LOG_FORMAT, layout);
+  if (log?.kind !== 'directory')
+    throw new RaftError('no-such-file', `${walDirectory} is not a directory with log files of etcd.`, {
+      suggestions: ['Check the path. If the log is lost, leave out --wal-dir.'],
+    });
+  await readdir(path).catch((error: unknown) => Promise.reject(createUnreadableLogError(path, error)));
+  // `path` may be a copy of the directory `member`.
+  const defaultDirectory = join(path, existsSync(join(path, 'snap')) ? 'wal' : 'member/wal');
+  const snapshotIndex = await findSnapshotIndex(defaultDirectory, layout);
+  const isElsewhere = resolve(defaultDirectory) !== resolve(dirname(log.segments[0].path));
+  return { ...log, path, snapshotIndex, ...(isElsewhere && { defaultDirectory }) };
+}
+
+async function findSnapshotIndex(logDirectory: string, layout: LogFileLayout): Promise<bigint> {
+  const snapshots = await listDirectory(join(logDirectory, layout.snapshotDirectory)).catch(() => []);
+  return snapshots.map((name) => layout.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
 }
 
 /** Recognizes the system of a data directory that has no log. */
@@ -80,8 +106,7 @@ async function locateSegmentedLog(
   for (const relativePath of format.logPaths) {
     const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
     if (first === undefined) continue;
-    const snapshots = await listDirectory(join(path, relativePath, layout.snapshotDirectory)).catch(() => []);
-    const snapshotIndex = snapshots.map((name) => layout.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
+    const snapshotIndex = await findSnapshotIndex(join(path, relativePath), layout);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const givenSegment = toSegment(path);

@@ -1,10 +1,10 @@
-import { dirname, join } from 'node:path';
+import { type LogLocation, resolveBesideLog } from '../locate.ts';
+import { dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
-import type { LogLocation } from '../locate.ts';
 import type { DiskUsageReport } from '../log-source.ts';
 import { type OnProgress, readLogSize } from '../progress.ts';
 import { createServerFiles, runFileParser } from './server-files.ts';
@@ -16,9 +16,9 @@ export async function measureLogAndDatabase(
   onProgress?: OnProgress,
   options?: PrefixOptions,
 ): Promise<DiskUsageReport | undefined> {
-  const { path, format } = location.segments[0];
+  const { format } = location.segments[0];
   if (format === undefined) return undefined;
-  const file = join(dirname(path), format.database.path);
+  const file = resolveBesideLog(location, format.database.path);
   // Ignore errors: log statistics do not need the database.
   const usage = await measureFile(file, format.database.format, onProgress, options).catch(() => undefined);
   return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
