@@ -69,6 +69,7 @@ backup, counts rows by type or key prefix.`;
     };
     if (stateFileUsage !== undefined) {
       noteIgnoredFilters();
+      this.markUnconfirmed(stateFileUsage.doubts);
       const space = { ...stateFileUsage, file: log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
@@ -100,6 +101,9 @@ backup, counts rows by type or key prefix.`;
             createLogSource(location).measureDiskUsage(update, flags),
           )
         : undefined;
+    if (space?.doubts) this.markUnconfirmed(space.doubts);
+    // The log may contradict a database that looks sound by itself.
+    else if (space?.isExact) await this.checkSources(location, 'database');
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;

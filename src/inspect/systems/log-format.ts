@@ -170,6 +170,8 @@ export interface StartupDiagnosis extends RecoveryDiagnosis {
 export interface DatabaseDiskUsage {
   /** False if the server was writing to the database, in which case the sizes are approximate. */
   readonly isExact: boolean;
+  /** Set if the file is damaged: the warnings for the user. */
+  readonly doubts?: readonly string[];
   /** The parts, which add up to the size of the file. */
   readonly parts: readonly DiskUsagePart[];
   /** What the keys of etcd and their old revisions belong to. */

@@ -42,6 +42,7 @@ export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
 /** Reads the top-level buckets of a file that no process is writing; undefined if both meta pages are damaged. */
 export function* readBuckets(
   onDamage: BucketVisitor['onDamage'],
+  onPage: (bytes: number) => void = () => {},
 ): ReadSteps<{ readonly meta: BoltMeta; readonly buckets: ReadonlyMap<string, BucketRoot> } | undefined> {
   const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
@@ -51,7 +52,7 @@ export function* readBuckets(
     if (items.some((item) => !item.isBucket)) onDamage(meta.rootPageId, 'it has keys in place of the list of buckets');
     for (const item of items) if (item.isBucket) buckets.set(decodeUtf8(item.key), decodeBucketRoot(item));
   };
-  yield* readBucket(meta.rootPageId, meta, { onItems: collectBuckets, onDamage });
+  yield* readBucket(meta.rootPageId, meta, { onItems: collectBuckets, onDamage, onPage });
   return { meta, buckets };
 }
 

@@ -1,8 +1,8 @@
+import { type BoltItem, type PageLayout, readBoltMeta } from './bbolt-pages.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { readAhead } from '../read-ahead.ts';
 import type { ReadSteps } from '../window.ts';
 import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
-import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 
 export interface PageUsage {
   readonly usedBytes: number;
@@ -20,14 +20,13 @@ export function* readPageUsage(
 ): ReadSteps<PageUsage | undefined> {
   const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
-  // Start with the two meta pages.
-  let usedBytes = 2 * meta.pageSize;
+  let treeBytes = 0;
   let isExact = true;
   const buckets: BoltItem[] = [];
   const createVisitor = (onItems: (items: readonly BoltItem[]) => void) => ({
     onItems,
     onPage: (pageBytes: number) => {
-      usedBytes += pageBytes;
+      treeBytes += pageBytes;
     },
     onDamage: () => {
       isExact = false;
@@ -41,12 +40,21 @@ export function* readPageUsage(
     yield* readAhead(readBucket(decodeBucketRoot(bucket), meta, visitor));
   }
   const metaAfter = yield* readBoltMeta();
+  return {
+    ...divideSpace(fileBytes, meta, treeBytes),
+    isExact: isExact && metaAfter?.transactionId === meta.transactionId,
+  };
+}
+
+/** `treeBytes` is the size of the pages of all buckets. */
+export function divideSpace(fileBytes: number, meta: PageLayout, treeBytes: number): Omit<PageUsage, 'isExact'> {
+  // The two meta pages are in use too.
+  const usedBytes = treeBytes + 2 * meta.pageSize;
   const allPagesBytes = meta.pageCount * meta.pageSize;
   return {
     usedBytes,
     freeBytes: Math.max(0, allPagesBytes - usedBytes),
     // A remainder of less than one page is not preallocated space: an etcd backup stores its hash there.
     preallocatedBytes: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
-    isExact: isExact && metaAfter?.transactionId === meta.transactionId,
   };
 }

@@ -67,7 +67,7 @@ export function decodeMetadata(buckets: ReadonlyMap<string, readonly BoltPair[]>
 }
 
 /** Decodes an item of the bucket `members`. */
-export function decodeStoredMember(key: Uint8Array, value: Uint8Array): ForeignMember {
+function decodeStoredMember(key: Uint8Array, value: Uint8Array): ForeignMember {
   const json = decodeUtf8(value);
   return { id: decodeUtf8(key), ...parseMemberAttributes(json), isLearner: json.includes('"isLearner":true') };
 }

@@ -1,6 +1,7 @@
 // Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it. The database is a bbolt file:
 // pages that hold named buckets. The bucket `key` contains the revisions of the users' keys.
 
+import { divideSpace, type PageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { assert } from '../../../../lib/assert.ts';
 import { areBytesEqual } from '../../../../lib/bytes.ts';
 import { type BucketVisitor, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
@@ -64,6 +65,8 @@ interface DatabaseScanOptions<T> {
   readonly mayBeBackup: boolean;
   /** Set if an earlier scan has verified the hash. */
   readonly hasRightHash?: boolean;
+  /** Set if an estimate will do for a file that etcd is writing. */
+  readonly readsOnce?: boolean;
   readonly read?: DatabaseReader<T> | undefined;
 }
 
@@ -71,6 +74,8 @@ export interface CheckedRead<T> {
   readonly report: EtcdDatabaseReport;
   /** Undefined if the reader met a damaged page, or if the file is `changing`. */
   readonly result: T | undefined;
+  /** Undefined if both meta pages are damaged. */
+  readonly pageUsage: PageUsage | undefined;
 }
 
 export function* checkEtcdDatabase(fileBytes: number, mayBeBackup = true): ReadSteps<EtcdDatabaseReport> {
@@ -82,7 +87,7 @@ export function* scanEtcdDatabase<T>(fileBytes: number, options: DatabaseScanOpt
   const trailingBytes = options.mayBeBackup ? fileBytes % SECTOR_BYTES : 0;
   const isBackup = trailingBytes === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
-  const { contents, isChanging } = yield* walkUntilStable(fileBytes, options.read);
+  const { contents, isChanging } = yield* walkUntilStable(fileBytes, options);
   const { boltMeta, metadata, revisions, isBlank } = contents;
   const dataProblems = isChanging ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
   const freeListProblems = isChanging || contents.freeListProblem === undefined ? [] : [contents.freeListProblem];
@@ -125,18 +130,22 @@ export function* scanEtcdDatabase<T>(fileBytes: number, options: DatabaseScanOpt
     isKubernetes: revisions.hasKubernetesKeys,
     isCompacted: lastRevision === revisions.compactedRevision,
   };
-  return { report, result: isChanging ? undefined : contents.result };
+  const pageUsage = boltMeta && {
+    ...divideSpace(fileBytes, boltMeta, contents.treeBytes),
+    isExact: condition === 'sound',
+  };
+  return { report, pageUsage, result: isChanging ? undefined : contents.result };
 }
 
 /** If etcd commits a transaction during a walk, it may overwrite pages that the walk has yet to read. */
-function* walkUntilStable<T>(fileBytes: number, read: DatabaseReader<T> | undefined) {
+function* walkUntilStable<T>(fileBytes: number, { read, readsOnce }: DatabaseScanOptions<T>) {
   const rereadsMax = read !== undefined || fileBytes <= REREAD_FILE_BYTES_MAX ? REREADS_MAX : 0;
   for (let rereads = 0; ; rereads++) {
     // etcd maps the file into memory, which pads a truncated last page with zeros. A reader must not get those.
     const walk = walkDatabase(read);
     const contents = yield* readAhead(read === undefined ? padLikeMmap(walk) : walk);
     const isChanging = (yield* readBoltMeta())?.transactionId !== contents.boltMeta?.transactionId;
-    if (!isChanging || rereads === rereadsMax) return { contents, isChanging };
+    if (!isChanging || readsOnce || rereads === rereadsMax) return { contents, isChanging };
   }
 }
 
@@ -144,7 +153,11 @@ function* walkDatabase<T>(read: DatabaseReader<T> | undefined) {
   const problems: string[] = [];
   const damagedBuckets = new Set<string>();
   const reportPage = (page: number, reason: string) => problems.push(`page ${page} is damaged: ${reason}`);
-  const file = yield* readBuckets(reportPage);
+  let treeBytes = 0;
+  const onPage = (bytes: number) => {
+    treeBytes += bytes;
+  };
+  const file = yield* readBuckets(reportPage, onPage);
   if (file === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
   const visitedPages = new Set<number>();
   function* checkBucket(name: string, checkItem: (item: BoltItem) => string | undefined): ReadSteps<void> {
@@ -157,6 +170,7 @@ function* walkDatabase<T>(read: DatabaseReader<T> | undefined) {
           if (problem !== undefined) problems.push(problem);
         }
       },
+      onPage,
       onDamage: (page, reason) => {
         damagedBuckets.add(name);
         reportPage(page, reason);
@@ -197,7 +211,16 @@ function* walkDatabase<T>(read: DatabaseReader<T> | undefined) {
   if (problems.length === 0 && omission !== undefined) problems.push(omission);
   const freeListProblem = boltMeta && (yield* findFreeListProblem(boltMeta, visitedPages.add(boltMeta.rootPageId)));
   const isComplete = !hasReadDamage && !damagedBuckets.has('key');
-  return { boltMeta, metadata, revisions, problems, freeListProblem, isBlank, result: isComplete ? result : undefined };
+  return {
+    boltMeta,
+    treeBytes,
+    metadata,
+    revisions,
+    problems,
+    freeListProblem,
+    isBlank,
+    result: isComplete ? result : undefined,
+  };
 }
 
 function findSettingProblem(bucket: string, { value }: BoltItem): string | undefined {
