@@ -42,7 +42,7 @@ async function readLastAppliedEntries(log: LogLocation, { index, term }: EtcdDat
   }
   const last = entries.at(-1);
   // A snapshot from the leader supersedes uncommitted entries, but leaves them in the log.
-  const isApplied = term === 0n ? index > (log.snapshotIndex ?? 0n) : last?.term === term;
+  const isApplied = index !== log.snapshotIndex || last?.term === term;
   return last?.index === index && isApplied ? entries : [];
 }
 

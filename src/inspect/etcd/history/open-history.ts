@@ -1,3 +1,4 @@
+import { describeCompleteness } from '../../systems/etcd/history/revision-log.ts';
 import { EtcdMember, openMember } from '../member.ts';
 import { findKeyAt, readStateAtRevision } from '../../source/foreign/past-state.ts';
 import type { ChangePlan, ChangePlanRequest, History, StatePlan } from '../../model/history.ts';
@@ -44,13 +45,12 @@ async function planChanges(
   const starts = await past.listStarts();
   if (request.includesSavedRevisions !== true) return { starts };
   const [files, revisions] = [await past.placeFiles(), await past.describeKnownRevisions()];
+  // A damaged file may lack changes within its revisions.
   const reports = await Promise.all(files.map(({ source }) => source.check()));
-  const extent = reports.some((report) => report?.condition === 'damaged') ? 'changes' : 'every change';
+  const isComplete = revisions !== '' && reports.every((report) => report?.condition !== 'damaged');
   return {
     starts,
-    note: revisions
-      ? `The files contain ${extent} in revisions ${revisions}. Other changes may be missing.`
-      : undefined,
+    note: isComplete ? describeCompleteness(revisions) : undefined,
     addSavedChanges: (log) => weaveSavedRevisions(files, member.log && log, { ...request, format }),
   };
 }

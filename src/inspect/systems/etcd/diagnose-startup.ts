@@ -1,5 +1,5 @@
+import { EtcdMember, openMember } from '../../etcd/member.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { openMember } from '../../etcd/member.ts';
 import { listUpgradeWarnings } from '../../etcd/startup/upgrade-warnings.ts';
 import type { RecordedProgress, RecoveryDiagnosis, RestorableState } from '../../model/recovery.ts';
 import { type CheckedLog, findUnusedName, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
@@ -52,9 +52,13 @@ const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start, and else suggests repairs. Paths in `files` are relative to `wal`. */
-export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
+export async function diagnoseEtcdStartup(
+  log: CheckedLog,
+  files: ServerFiles,
+  member: Pick<EtcdMember, 'readStartupFiles'> = openMember(log.location),
+): Promise<StartupDiagnosis> {
   // `hasAllFiles` is false if only a single WAL file is checked. The member's other files do not matter then.
-  const memberFiles = log.hasAllFiles ? await openMember(log.location).readStartupFiles() : undefined;
+  const memberFiles = log.hasAllFiles ? await member.readStartupFiles() : undefined;
   const database = memberFiles?.database;
   const stateReports = new Map(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   // A log that was moved aside, such as `wal.old`, is not the one that etcd would combine with the database.

@@ -267,6 +267,7 @@ describe('whether a server would start', () => {
       const position = { index: 1n, term: 1n };
       const metadata = { program: 'Vault', servers: [{ id: 'v1', address: '10.0.0.1:8201' }] } as const;
       const log = {
+        location: await locateAnyLog(join(FIXTURES, 'vault/v1')),
         ok: true,
         hasAllFiles: true,
         metadata,

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { readMemberDatabase, readMemberFiles } from '../../../../src/inspect/systems/etcd/member-files.ts';
 import { diagnoseEtcdStartup } from '../../../../src/inspect/systems/etcd/diagnose-startup.ts';
 import type { CheckedLog, ServerFiles } from '../../../../src/inspect/systems/log-format.ts';
 import { createPrng, nextInteger, type Prng } from '../../../../src/lib/prng.ts';
@@ -9,6 +11,7 @@ import { SEED, scaled } from '../../../support/scale.ts';
 const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/member');
 
 const LOG: CheckedLog = {
+  location: await locateAnyLog(MEMBER),
   ok: true,
   hasAllFiles: true,
   metadata: {},
@@ -32,7 +35,9 @@ it('whatever is damaged in the files of a member, there is a verdict', async () 
     const name = names[nextInteger(prng, 0, names.length - 1)] ?? '';
     const files = new Map([...whole, [name, damaged(whole.get(name) ?? new Uint8Array(), prng)]]);
     const budget = { bytesLeft: 20_000_000 };
-    const { stateReports, advice, failure } = await diagnoseEtcdStartup(LOG, inMemory(files, budget));
+    const serverFiles = inMemory(files, budget);
+    const readStartupFiles = async () => await readMemberFiles(serverFiles, await readMemberDatabase(serverFiles));
+    const { stateReports, advice, failure } = await diagnoseEtcdStartup(LOG, serverFiles, { readStartupFiles });
     expect(budget.bytesLeft, where).toBeGreaterThan(0);
     const isOk = failure === undefined && [...stateReports.values()].every(({ ok }) => ok);
     expect(isOk || advice.length > 0 || failure !== undefined, where).toBe(true);
