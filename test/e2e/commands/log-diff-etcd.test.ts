@@ -102,7 +102,7 @@ function unpackOldMembers() {
 it.each([
   ['crashed-3.4', 'm2', /3\.4 has no etcdutl/],
   ['lease-3.4', 'm1', /3\.4 has no etcdutl/],
-  ['joined-3.5', 'm2', /loses any v2 keys/],
+  ['joined-3.5', 'm2', /drops all keys of the v2 API/],
 ])('restores %s as the only member, under its own name', async (member, name, note) => {
   const { stdout } = await unpackOldMembers().log('diff', '--alone', member);
 

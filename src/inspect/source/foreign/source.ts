@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexerOptions } from '../../browse/log-indexer.ts';
@@ -17,7 +17,7 @@ import { ForeignIndexer } from './indexer.ts';
 import { type LogTimes, readLogTimes } from './log-times.ts';
 import { readForeignBatches } from './read.ts';
 import { ForeignScan } from './scan.ts';
-import { createLogFiles } from './server-files.ts';
+import { createLogFiles, createServerFiles } from './server-files.ts';
 import { ForeignTailer } from './tail.ts';
 
 /**
