@@ -1,10 +1,10 @@
 // Text output of `raft log stats`.
 
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import type { KeyUsage, UsageGroup } from '../../inspect/model/key-usage.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { DiskUsageReport } from '../../inspect/source/log-source.ts';
-import type { KeyUsage, UsageGroup } from '../../inspect/systems/etcd/key-usage.ts';
 import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';

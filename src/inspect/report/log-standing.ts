@@ -3,13 +3,7 @@
 import { maxBigInt, minBigInt } from '../../lib/math.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { type Candidate, isNewerPosition, type Survivor } from '../model/recovery.ts';
-
-/** Consecutive entries of one term, from index `from` to `to`, inclusive. */
-export interface TermRun {
-  readonly term: bigint;
-  readonly from: bigint;
-  to: bigint;
-}
+import type { TermRun } from '../source/log-cursor.ts';
 
 /** What a comparison needs to know about a log that has been read to its end. */
 export interface ComparedLog {

@@ -1,13 +1,19 @@
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
-import type { TermRun } from '../report/log-standing.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogProgress } from './progress.ts';
 import type { WriterStatus } from './read-log.ts';
+
+/** Consecutive entries of one term, from index `from` to `to`, inclusive. */
+export interface TermRun {
+  readonly term: bigint;
+  readonly from: bigint;
+  to: bigint;
+}
 
 /** One of several logs that are read side by side. */
 export interface NamedLog {

@@ -5,9 +5,9 @@ import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
+import type { KubernetesWrite } from '../model/kubernetes-write.ts';
 import type { KeyStateItem, StateObject } from '../replay/key-state.ts';
 import type { Tallies } from '../report/tally.ts';
-import type { KubernetesWrite } from './etcd/kubernetes/key-audit.ts';
 import { type LogEntry, type NamespacedKey, qualifyKey, type ValueMask } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */

@@ -14,10 +14,10 @@ import type {
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
+import type { KeyUsage } from '../model/key-usage.ts';
 import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
 import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recovery.ts';
 import type { PrefixOptions } from '../report/tally.ts';
-import type { KeyUsage } from './etcd/key-usage.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
 
 export interface SegmentFile {

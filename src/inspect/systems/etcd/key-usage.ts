@@ -1,34 +1,15 @@
 // Attributes the records in etcd's database to resources, namespaces, keys and programs.
 
 import { STATS_GROUPS_MAX, STATS_KEYS_MAX, STATS_NAMES_MAX } from '../../../lib/limits.ts';
+import type { KeyUsage, UsageGroup } from '../../model/key-usage.ts';
+import type { ObjectMetadata } from '../../model/kubernetes-write.ts';
 import { HeavyHitters } from '../../report/heavy-hitters.ts';
 import { KeyTable } from '../../report/key-table.ts';
 import { getKeyPrefix, type PrefixOptions } from '../../report/tally.ts';
 import { findResourcePrefix } from './describe-entry.ts';
 import type { KeyRecord } from './history/records.ts';
-import {
-  decodeObjectMetadata,
-  findWritingManager,
-  nameProgram,
-  type ObjectMetadata,
-} from './kubernetes/find-writer.ts';
+import { decodeObjectMetadata, findWritingManager, nameProgram } from './kubernetes/find-writer.ts';
 import { decodeKeyText } from './replay/effects.ts';
-
-export interface UsageGroup {
-  /** Empty for the records without a prefix, a namespace or a known program. Null for all groups beyond the limit. */
-  readonly name: string | null;
-  /** The number of records, current and old. */
-  revisions: number;
-  currentBytes: number;
-  /** The size of tombstones and superseded records. */
-  oldBytes: number;
-}
-
-/** Each list has the largest group first. All but `keys` add up to the parts `currentKeys` and `oldRevisions`. */
-export interface KeyUsage extends Readonly<Record<'prefixes' | 'namespaces' | 'programs' | 'keys', UsageGroup[]>> {
-  /** The maximum amount by which the old bytes of a key may be too low; 0 if they are exact. */
-  readonly keyBytesMissedMax: number;
-}
 
 /** Counts the records of the `key` bucket, which must be added in the order of their revisions. */
 export class KeyUsageCounter {

@@ -6,31 +6,8 @@ import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../../../lib/json.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import { AnyObject, LeaseSpec, ManagedFields, ObjectMeta, Timestamp } from '../../../etcd/kubernetes/messages.ts';
+import type { ManagerEntry, ObjectMetadata } from '../../../model/kubernetes-write.ts';
 import { decodeEnvelope, OPEN_BRACE } from './decode-object.ts';
-
-/** An entry of `managedFields`. All times in this file are Unix seconds, and 0 if they are missing. */
-export interface ManagerEntry {
-  manager: string;
-  /** The operation, API version and subresource. A manager has one entry for each combination. */
-  scope: string;
-  time: number;
-  /** The size of the set of owned fields. It grows only if the manager gains a field. */
-  fieldsBytes: number;
-}
-
-/** What one version of an object reveals about its writer. It is small, and does not retain the value. */
-export interface ObjectMetadata {
-  uid: string;
-  generation: number;
-  createdAt: number;
-  /** When the deletion of a terminating object was requested. */
-  deletedAt: number;
-  entries: ManagerEntry[];
-  /** For a ConfigMap or Secret: the size of its metadata and the number of its keys. */
-  shape?: string;
-  /** For the Lease of a node: the node. */
-  node?: string;
-}
 
 /**
  * Returns the entry of the manager that turned `before` into `after`, or undefined if they do not prove one. `before`

@@ -4,16 +4,8 @@
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
 import { findOwnValue, isRecord } from '../../../../lib/json.ts';
-import { type ManagerEntry, type ObjectMetadata, parseSeconds } from './find-writer.ts';
-
-/** A write by the API server. A version is null if the object did not exist, and undefined if it is unreadable. */
-export interface KubernetesWrite {
-  readonly before: ObjectMetadata | null | undefined;
-  readonly after: ObjectMetadata | null | undefined;
-  readonly writer: ManagerEntry | undefined;
-  /** Whether a field of this name had an owner before the write, and has none after it. */
-  hasRemovedField(name: string): boolean;
-}
+import type { KubernetesWrite } from '../../../model/kubernetes-write.ts';
+import { parseSeconds } from './find-writer.ts';
 
 export interface AuditUser {
   /** The user who authenticated. */

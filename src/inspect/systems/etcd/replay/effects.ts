@@ -1,4 +1,5 @@
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
+import type { KubernetesWrite } from '../../../model/kubernetes-write.ts';
 import type { KeyStateItem } from '../../../replay/key-state.ts';
 import type { ForeignMember, LogEntry, ValueMask } from '../../foreign-entry.ts';
 import {
@@ -14,7 +15,6 @@ import { findResourcePrefix, formatEtcdId } from '../describe-entry.ts';
 import type { GuidedReplay } from '../history/guided-replay.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
-import type { KubernetesWrite } from '../kubernetes/key-audit.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { EtcdClock, RequestOrigins } from '../request-id.ts';

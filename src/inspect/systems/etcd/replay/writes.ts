@@ -9,14 +9,10 @@ import {
   TxnCompare,
   TxnRequest,
 } from '../../../etcd/format/messages.ts';
+import type { ObjectMetadata } from '../../../model/kubernetes-write.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
-import {
-  decodeObjectMetadata,
-  findWritingManager,
-  nameProgram,
-  type ObjectMetadata,
-} from '../kubernetes/find-writer.ts';
+import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
 import { decodeEtcdRequest, decodeNonV3RequestId } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 
