@@ -43,6 +43,8 @@ export interface LogLocation {
   readonly snapshotIndex?: bigint;
   /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
   readonly omitsEarlierSegments?: true;
+  /** Finds the current files of a foreign log in a directory, where a running server adds and deletes some. */
+  readonly relocate?: () => Promise<LogLocation>;
   /** Set if the log is on another disk, as with etcd's --wal-dir: where it would be in the data directory. */
   readonly defaultDirectory?: string;
   /** Backups of the same etcd, which know parts of its past that the log and the database have lost. */

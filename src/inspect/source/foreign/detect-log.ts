@@ -21,6 +21,7 @@ export async function detectLog(path: string): Promise<LogLocation> {
       format.layout === undefined
         ? await locateSingleFileLog(path, format)
         : await locateSegmentedLog(path, format, format.layout);
+    if (location?.kind === 'directory') return { ...location, relocate: () => detectLog(path) };
     if (location !== undefined) return location;
   }
   // An empty log file counts as a missing log. The server's data directory is `../..` from the file.

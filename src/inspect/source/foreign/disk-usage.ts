@@ -1,14 +1,11 @@
-import { type LogLocation, resolveBesideLog } from '../locate.ts';
 import { dirname } from 'node:path';
-import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
+import { type LogLocation, resolveBesideLog } from '../locate.ts';
 import type { DiskUsageReport } from '../log-source.ts';
 import { type OnProgress, readLogSize } from '../progress.ts';
 import { createServerFiles, runFileParser } from './server-files.ts';
-import { detectStateFormat } from './state-file.ts';
 
 /** Breaks down the disk usage of a log and the database next to it. Undefined without a readable database. */
 export async function measureLogAndDatabase(
@@ -24,20 +21,7 @@ export async function measureLogAndDatabase(
   return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
 }
 
-/** Measures a database or backup of a system such as etcd. Undefined for other files. Errors: `damaged`. */
-export async function measureStateFile(
-  path: string,
-  onProgress?: OnProgress,
-  options?: PrefixOptions,
-): Promise<DiskUsageReport | undefined> {
-  const format = await detectStateFormat(path);
-  if (format === undefined) return undefined;
-  const usage = await measureFile(path, format, onProgress, options);
-  if (usage !== undefined) return usage;
-  throw new RaftError('damaged', `${path} is damaged.`, { suggestions: [`raft log verify ${quoteShellArg(path)}`] });
-}
-
-async function measureFile(
+export async function measureFile(
   file: string,
   format: StateFormat,
   onProgress: OnProgress = () => {},

@@ -1,5 +1,4 @@
 import type { LogLocation, SegmentFile } from '../locate.ts';
-import { locateAnyLog } from '../locate-any.ts';
 import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { isUnfinishedTail } from '../read-log.ts';
@@ -33,7 +32,7 @@ export class ForeignTailReader {
 
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
-    if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
+    this.#location = (await this.#location.relocate?.()) ?? this.#location;
     // The current file may be gone. If the server deleted it as old, continue with the next file. If a truncation in
     // raft-wal deleted it, there may be no next file: `findIndex` then returns -1, which selects the last one.
     const { segments } = this.#location;
