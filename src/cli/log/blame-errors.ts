@@ -3,7 +3,6 @@
 import type { WalDirFlag } from './wal-dir-flag.ts';
 import { readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
-import { suggestKeyLookup } from '../../inspect/replay/blame.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { readDeletions } from '../../inspect/undelete/deletions.ts';
@@ -57,11 +56,12 @@ export async function createNoChangeError(
     const suggestion = `raft log state ${log} --value ${quoteShellArg(key)}`;
     return new RaftError('answered-no', message, { suggestions: [suggestion] });
   }
+  const [{ format }] = location.segments;
   // The keys of Kubernetes begin with a slash, so any other text may be the name of an object.
   const suggestions =
     isKubernetes && !key.startsWith('/')
       ? await suggestObjectKeys(location, log, key).catch(() => [])
-      : suggestKeyLookup((await source.identifyOrigin()).program, logName);
+      : (format?.suggestKeyLookup?.((await source.identifyOrigin()).program, quoteShellArg(logName)) ?? []);
   return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, { suggestions });
 }
 

@@ -91,7 +91,7 @@ on a live node, where a write in progress does not count as damage.`;
     }
     await loadMemberNames(location, this.#members);
     if (!this.jsonEnabled() && location.segments[0].format !== undefined)
-      await (await import('../../inspect/source/foreign/server-names.ts')).loadServerNames(location, this.#members);
+      await (await import('../../inspect/log/names.ts')).loadServerNames(location, this.#members);
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {

@@ -1,4 +1,3 @@
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { RecordedChange } from './change-window.ts';
 import type { KeyStateItem } from './key-state.ts';
@@ -60,16 +59,4 @@ export async function readKeyHistory(
     getFinalState: () => [...replay.listItems()].find((item) => item.key === key),
     listHeldLocks: () => replay.listHeldLocks?.() ?? [],
   };
-}
-
-/** Explains how to find a key in the log of a program whose keys are not what its users type. */
-export function suggestKeyLookup(program: string | undefined, log: string): readonly string[] {
-  const listKeys = `raft log state ${quoteShellArg(log)}`;
-  if (program === 'Nomad') return [`${listKeys}   # lists the variables and jobs`];
-  if (program !== 'Vault') return [];
-  return [
-    'Vault stores the secret MOUNT/NAME as logical/UUID/NAME. Version 2 of the KV engine also encrypts NAME.',
-    'vault secrets list -detailed   # shows the UUID of each mount',
-    `${listKeys} --prefix logical/`,
-  ];
 }

@@ -18,7 +18,7 @@ import type { KeyUsage } from '../model/key-usage.ts';
 import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
 import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recovery.ts';
 import type { PrefixOptions } from '../report/tally.ts';
-import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
+import type { EntryContent, ForeignMember, ForeignPayload, LogEntry, WritesExtractor } from './foreign-entry.ts';
 
 export interface SegmentFile {
   readonly path: string;
@@ -237,6 +237,18 @@ export interface MissingLogCase {
   readonly planRecovery?: PlanRecovery;
 }
 
+/** Returns the entries with the names of their senders. Pass it all entries of a reader, in order. */
+export type CallerNamer = (entries: readonly LogEntry[]) => Promise<readonly LogEntry[]>;
+
+export interface ServerNameSearch extends Pick<CheckedLog, 'readEntries'> {
+  readonly files: ServerFiles;
+  /** Receives the names, by ID. */
+  readonly names: Map<string, string>;
+  /** Receives the servers from before each configuration entry, by the entry's index and description. */
+  readonly previousServers: Map<string, NonNullable<ForeignPayload['servers']>>;
+  readonly signal: AbortSignal | undefined;
+}
+
 /** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
 export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
@@ -273,6 +285,12 @@ export interface ForeignFormat {
   maskSecrets<Entry extends EntryContent>(entry: Entry): Entry;
   /** Creates a function that finds what each entry writes and who sent it. `members` is from the newest snapshot. */
   createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
+  /** Defined if entries identify their senders only by tokens. */
+  createCallerNamer?(reader: ForeignReader, files: ServerFiles): CallerNamer;
+  /** Defined if the names of servers take another pass over the log. A failed read only costs names. */
+  loadServerNames?(search: ServerNameSearch): Promise<void>;
+  /** Explains how to find a key, if the program's keys are not what its users type. */
+  suggestKeyLookup?(program: string | undefined, quotedLog: string): readonly string[];
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly database: { readonly path: string; readonly format: StateFormat };

@@ -127,12 +127,12 @@ class Inspector {
     const { signal } = this.#abortController;
     await loadMemberNames(this.#request.location, this.#indexer.rows.members);
     // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
-    let areNamesPending = this.#request.location.segments[0].format?.library === 'hashicorp/raft';
+    let areNamesPending = this.#request.location.segments[0].format?.loadServerNames !== undefined;
     const onEvent = async (event: InspectorEvent) => {
       await this.#handleEvent(event);
       if (!areNamesPending || this.#state.progress !== undefined) return;
       areNamesPending = false;
-      const { loadServerNames } = await import('../../../inspect/source/foreign/server-names.ts');
+      const { loadServerNames } = await import('../../../inspect/log/names.ts');
       await loadServerNames(this.#request.location, this.#indexer.rows.members, signal);
       this.#isContentStale = true;
       if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });

@@ -1,43 +1,35 @@
-import { dirname } from 'node:path';
-import { addCaller } from '../../systems/foreign-entry.ts';
-import type { NomadTokens } from '../../systems/hashicorp/nomad/tokens.ts';
-import type { ForeignReader } from '../../systems/log-format.ts';
-import type { SegmentFile } from '../locate.ts';
-import type { LogItem } from '../log-file.ts';
-import { createServerFiles } from './server-files.ts';
+import { addCaller, type LogEntry } from '../../systems/foreign-entry.ts';
+import { NomadTokens } from '../../systems/hashicorp/nomad/tokens.ts';
+import { HashicorpReplay } from '../../systems/hashicorp/program-replay.ts';
+import { listSavedStates } from '../../systems/hashicorp/saved-states.ts';
+import type { CallerNamer, ForeignReader, ServerFiles } from '../../systems/log-format.ts';
 
-/** Names the senders of Nomad's requests in a batch of items. Pass it all batches of a reader, in order. */
-export type CallerNamer = (items: readonly LogItem[]) => Promise<readonly LogItem[]>;
-
-export function createCallerNamer(reader: ForeignReader, segment: SegmentFile): CallerNamer {
-  let loadedTokens: NomadTokens | undefined;
+/** Names the senders of Nomad's requests. */
+export function createCallerNamer(raftDirectory: string, reader: ForeignReader, files: ServerFiles): CallerNamer {
+  const tokens = new NomadTokens();
   let nextIndex = 1n;
   let hasReadSnapshots = false;
-  return async (items) => {
-    if (items.length === 0 || reader.metadata.program !== 'Nomad') return items;
-    loadedTokens ??= new (await import('../../systems/hashicorp/nomad/tokens.ts')).NomadTokens();
-    const tokens = loadedTokens;
-    const namedItems = [...items];
-    for (const [position, item] of items.entries()) {
-      if (item.type !== 'entry') continue;
-      const { index, command } = item.frame;
+  return async (entries) => {
+    if (entries.length === 0 || reader.metadata.program !== 'Nomad') return entries;
+    const namedEntries: LogEntry[] = [];
+    for (const entry of entries) {
+      const { index, command } = entry;
       // Only the snapshots have the tokens that were created by missing entries.
       if (index > nextIndex && !hasReadSnapshots) {
         hasReadSnapshots = true;
         // Ignore errors: the log can be read without the names.
-        await readSnapshotTokens(segment, tokens).catch(() => {});
+        await readSnapshotTokens(raftDirectory, files, tokens).catch(() => {});
       }
       nextIndex = index + 1n;
       tokens.apply(command, index);
-      namedItems[position] = { ...item, frame: addCaller(item.frame, (secret) => tokens.findName(secret, index)) };
+      namedEntries.push(addCaller(entry, (secret) => tokens.findName(secret, index)));
     }
-    return namedItems;
+    return namedEntries;
   };
 }
 
-async function readSnapshotTokens({ path, format }: SegmentFile, tokens: NomadTokens): Promise<void> {
-  const { HashicorpReplay } = await import('../../systems/hashicorp/program-replay.ts');
-  for (const savedState of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
+async function readSnapshotTokens(raftDirectory: string, files: ServerFiles, tokens: NomadTokens): Promise<void> {
+  for (const savedState of await listSavedStates(raftDirectory, files)) {
     const replay = (await savedState.read(() => false))?.replay;
     if (replay instanceof HashicorpReplay) for (const token of replay.tokens.current.values()) tokens.add(token);
   }

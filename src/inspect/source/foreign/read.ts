@@ -1,8 +1,8 @@
 import { OverwriteTracker } from '../../entry/overwrites.ts';
+import { createBatchNamer } from '../../log/names.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LogItem, SegmentItem } from '../log-file.ts';
 import type { ReadOptions } from '../read-log.ts';
-import { createCallerNamer } from './callers.ts';
 import { ForeignScan } from './scan.ts';
 
 interface ForeignReadOptions extends ReadOptions {
@@ -43,7 +43,7 @@ export async function* readForeignBatches(
     },
     onProblem: (problem) => items.push({ type: 'problem', problem }),
   });
-  const nameCallers = createCallerNamer(scan.reader, location.segments[0]);
+  const nameCallers = createBatchNamer(scan.reader, location.segments[0]);
   for (const segment of location.segments) {
     for await (const _ of scan.readSegment(segment)) {
       signal?.throwIfAborted();

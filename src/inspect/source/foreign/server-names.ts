@@ -1,36 +1,30 @@
 // A configuration entry of Consul or Nomad has only IDs and addresses. Consul's catalog pairs each ID with a name.
 // Nomad's gossip file pairs each address with a name, but servers can reuse an address, and the file can lack some.
 
-import { dirname, join } from 'node:path';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { decodeMsgpackWithLength, isMsgpackMap, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { MemberHistory, Servers } from '../../entry/members.ts';
+import type { Servers } from '../../entry/members.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import { decodeConsulRequest } from '../../systems/hashicorp/consul/describe-command.ts';
 import { getMapField, getTextField, type MsgpackCommand } from '../../systems/hashicorp/message.ts';
 import { listHashicorpSnapshots } from '../../systems/hashicorp/snapshots.ts';
 import { readText } from '../../systems/hashicorp/startup/member-files.ts';
-import type { ServerFiles } from '../../systems/log-format.ts';
-import type { LogLocation } from '../locate.ts';
-import { ForeignScan } from './scan.ts';
-import { createServerFiles } from './server-files.ts';
+import type { ServerNameSearch } from '../../systems/log-format.ts';
 
 /** The rows that begin a snapshot of Consul: virtual IPs in use and free, then registrations. */
 const LEADING_ROW_TYPES: ReadonlySet<number | undefined> = new Set([32, 33, 0]);
 
-/** Adds the changes and names of servers from an entire log of hashicorp/raft. A failed read only costs names. */
-export async function loadServerNames(log: LogLocation, members: MemberHistory, signal?: AbortSignal): Promise<void> {
-  const [{ path, format }] = log.segments;
-  if (format?.library !== 'hashicorp/raft') return;
-  const files = createServerFiles(join(dirname(path), format.system === 'raft-wal' ? '..' : '.'));
-  const scan = await scanServers(log, members, signal).catch(() => undefined);
-  if (scan?.isComplete) await addGossipNames(files, scan.allServers, members).catch(() => {});
-  else if (scan !== undefined) await addSnapshotNames(files, scan.allServers, members, signal).catch(() => {});
+/** Adds the changes and names of servers from an entire log of hashicorp/raft. */
+export async function findServerNames(raftDirectory: string, search: ServerNameSearch): Promise<void> {
+  const scan = await scanServers(search).catch(() => undefined);
+  if (scan === undefined) return;
+  const addNames = scan.isComplete ? addGossipNames : addSnapshotNames;
+  await addNames(raftDirectory, scan.allServers, search).catch(() => {});
 }
 
 /** Returns the servers of all configurations. Unless the log is complete, missing entries may hide a server. */
-async function scanServers(log: LogLocation, members: MemberHistory, signal?: AbortSignal) {
+async function scanServers({ readEntries, names, previousServers }: ServerNameSearch) {
   const allServers: Servers[number][] = [];
   let previous: Servers | undefined;
   let lastIndex = 0n;
@@ -43,19 +37,19 @@ async function scanServers(log: LogLocation, members: MemberHistory, signal?: Ab
     lastIndex = index;
     // Decoding is slow, so a word selects the entries: Consul's check of a gossip member, or a server's role.
     const bytes = Buffer.from(command.buffer, command.byteOffset, command.length);
-    if (bytes.includes('serfHealth')) addConsulName(decodeConsulRequest(command)?.fields, members.names);
+    if (bytes.includes('serfHealth')) addConsulName(decodeConsulRequest(command)?.fields, names);
     if (!bytes.includes('Suffrage') || foreign?.payload.servers === undefined) return;
-    if (previous !== undefined) members.previousServers.set(`${index} ${foreign.payload.description}`, previous);
+    if (previous !== undefined) previousServers.set(`${index} ${foreign.payload.description}`, previous);
     previous = foreign.payload.servers;
     allServers.push(...previous);
   };
-  await new ForeignScan(log, { onEntry }).readAll(signal);
+  await readEntries(onEntry);
   return { allServers, isComplete };
 }
 
 /** Adds the names that compaction removed from Consul's log. A removed server may be only in an older snapshot. */
-async function addSnapshotNames(files: ServerFiles, servers: Servers, { names }: MemberHistory, signal?: AbortSignal) {
-  for (const { path } of await listHashicorpSnapshots('.', files)) {
+async function addSnapshotNames(raftDirectory: string, servers: Servers, { files, names, signal }: ServerNameSearch) {
+  for (const { path } of await listHashicorpSnapshots(raftDirectory, files)) {
     if (servers.every(({ id }) => names.has(id))) return;
     const found = await files.read(`${path}/state.bin`, () => readSnapshotNames(signal));
     for (const [id, name] of found ?? []) if (!names.has(id)) names.set(id, name);
@@ -89,11 +83,17 @@ function addConsulName(node: MsgpackCommand['fields'] | undefined, names: Map<st
 }
 
 /** Names a server only if its host has had one ID and one name. Gossip and Raft use different ports. */
-async function addGossipNames(files: ServerFiles, allServers: Servers, members: MemberHistory): Promise<void> {
-  const joins = [...((await readText('../serf/snapshot', files)) ?? '').matchAll(/^alive: (.+) (\S+:)\d+\n/gm)];
+async function addGossipNames(
+  raftDirectory: string,
+  allServers: Servers,
+  { files, names }: ServerNameSearch,
+): Promise<void> {
+  const joins = [
+    ...((await readText(`${raftDirectory}/../serf/snapshot`, files)) ?? '').matchAll(/^alive: (.+) (\S+:)\d+\n/gm),
+  ];
   for (const [, name = '', host = ''] of joins) {
     const [id, otherId] = new Set(allServers.filter(({ address }) => address.startsWith(host)).map(({ id }) => id));
     const isOnlyName = joins.every(([, otherName, otherHost]) => otherHost !== host || otherName === name);
-    if (id !== undefined && otherId === undefined && isOnlyName) members.names.set(id, name);
+    if (id !== undefined && otherId === undefined && isOnlyName) names.set(id, name);
   }
 }

@@ -1,8 +1,8 @@
+import { type BatchNamer, createBatchNamer } from '../../log/names.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { isUnfinishedTail } from '../read-log.ts';
-import { type CallerNamer, createCallerNamer } from './callers.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
@@ -14,7 +14,7 @@ export interface TailItem extends SegmentItem {
 export class ForeignTailReader {
   #location: LogLocation;
   readonly #scan: ForeignScan;
-  readonly #nameCallers: CallerNamer;
+  readonly #nameCallers: BatchNamer;
   #pendingItems: LogItem[] = [];
   #currentSegment: SegmentFile;
   /** The path, size and mtime of the file that was read last. A poll skips that file if they are unchanged. */
@@ -27,7 +27,7 @@ export class ForeignTailReader {
       onEntry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
       onProblem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
     });
-    this.#nameCallers = createCallerNamer(this.#scan.reader, this.#currentSegment);
+    this.#nameCallers = createBatchNamer(this.#scan.reader, this.#currentSegment);
   }
 
   /** Yields the new items in batches, or nothing if the files have not changed. */

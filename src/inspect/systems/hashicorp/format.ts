@@ -1,6 +1,8 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import { planHashicorpRecovery } from '../../hashicorp/startup/plan-recovery.ts';
+import { createCallerNamer } from '../../source/foreign/callers.ts';
+import { findServerNames } from '../../source/foreign/server-names.ts';
 import {
   type EntryWrites,
   type KeyWrite,
@@ -30,6 +32,7 @@ const COMMON_FORMAT = {
   recordsClusterId: false,
   // Each server writes its own entry 1 (the initial configuration), so healthy logs may differ there.
   hasPerServerFirstEntry: true,
+  suggestKeyLookup,
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
   createReplay: (options) => new HashicorpReplay(options),
@@ -52,7 +55,7 @@ export const RAFT_BOLTDB: ForeignFormat = {
     const recordBytes = measureMsgpack(bytes);
     return { storedEntry: decodeBoltEntry(bytes.subarray(0, recordBytes)), recordBytes };
   }),
-  listSavedStates: async (files) => await listSavedStates('.', files),
+  ...createFileReaders('.'),
   database: { path: '../vault.db', format: VAULT_STATE },
   survivor: { directory: '.', read: readSurvivor },
   planRecovery: (candidates, withoutLog) => planHashicorpRecovery(candidates, withoutLog, { isWal: false }),
@@ -82,7 +85,7 @@ export const RAFT_WAL: ForeignFormat = {
     const frame = decodeWalFrame(bytes);
     return { storedEntry: frame && decodeRaftWalEntry(frame.data), recordBytes: frame?.frameBytes ?? 0 };
   }),
-  listSavedStates: async (files) => await listSavedStates('..', files),
+  ...createFileReaders('..'),
   database: { path: '../../vault.db', format: VAULT_STATE },
   survivor: { directory: '..', read: readSurvivor },
   planRecovery: (candidates, withoutLog) => planHashicorpRecovery(candidates, withoutLog, { isWal: true }),
@@ -96,6 +99,26 @@ export const RAFT_WAL: ForeignFormat = {
       readLastIndex: () => readLastWalIndex(files),
     }),
 };
+
+/** `raftDirectory` is the server's directory `raft`, relative to the log directory. */
+function createFileReaders(raftDirectory: string) {
+  return {
+    listSavedStates: (files) => listSavedStates(raftDirectory, files),
+    createCallerNamer: (reader, files) => createCallerNamer(raftDirectory, reader, files),
+    loadServerNames: (search) => findServerNames(raftDirectory, search),
+  } satisfies Partial<ForeignFormat>;
+}
+
+function suggestKeyLookup(program: string | undefined, quotedLog: string): readonly string[] {
+  const listKeys = `raft log state ${quotedLog}`;
+  if (program === 'Nomad') return [`${listKeys}   # lists the variables and jobs`];
+  if (program !== 'Vault') return [];
+  return [
+    'Vault stores the secret MOUNT/NAME as logical/UUID/NAME. Version 2 of the KV engine also encrypts NAME.',
+    'vault secrets list -detailed   # shows the UUID of each mount',
+    `${listKeys} --prefix logical/`,
+  ];
+}
 
 /** Builds `decodeEntry`. A large command is split over several entries, so its `earlierChunks` are decoded first. */
 function createEntryDecoder(

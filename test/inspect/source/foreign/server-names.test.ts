@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { loadMemberNames } from '../../../../src/cli/log/member-names.ts';
 import { MemberHistory } from '../../../../src/inspect/entry/members.ts';
 import { inspectLog } from '../../../../src/inspect/entry/output-rows.ts';
-import { loadServerNames } from '../../../../src/inspect/source/foreign/server-names.ts';
+import { loadServerNames } from '../../../../src/inspect/log/names.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
