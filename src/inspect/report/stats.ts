@@ -157,6 +157,8 @@ class StatsCollector {
   readonly #heaviestKeys = new HeavyHitters(STATS_NAMES_MAX);
   /** Keyed by prefix and client, joined with a NUL character. */
   readonly #heaviestPrefixClientPairs = new HeavyHitters(STATS_NAMES_MAX);
+  /** The sizes of the entries so far of each split command, by its ID. */
+  readonly #unfinishedCommands = new Map<bigint, number[]>();
   readonly #options: CollectorOptions;
   readonly #terms: TermTally[] = [];
   #omittedTermCount = 0;
@@ -181,13 +183,14 @@ class StatsCollector {
     this.#totalBytes += bytesOnDisk;
     addToTally(this.#talliesByKind, kind, bytesOnDisk);
     addToTally(this.#talliesBySize, commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)), bytesOnDisk);
-    if (kind === 'command' || kind === 'session') addToBoundedTally(this.#talliesByClient, client, bytesOnDisk);
+    const isRequest = kind === 'command' || kind === 'session';
+    const requestBytes = isRequest ? this.#countRequest(entry, client, bytesOnDisk) : bytesOnDisk;
     if (nomad !== undefined) {
       addToBoundedTally(this.#talliesByMessageType, nomad.messageType, bytesOnDisk);
       const jobs = nomad.jobs.length === 0 ? [''] : nomad.jobs;
       for (const job of jobs) addToBoundedTally(this.#talliesByJob, job, Math.round(bytesOnDisk / jobs.length));
     }
-    this.#countChanges(changes, client, bytesOnDisk);
+    this.#countChanges(changes, client, requestBytes);
     this.#countTerm(entry, bytesOnDisk);
     this.#trackLargest(entry, segment);
     this.#last = { index, term };
@@ -195,6 +198,8 @@ class StatsCollector {
   }
 
   buildStats(location: LogLocation): LogStats {
+    for (const bytes of [...this.#unfinishedCommands.values()].flat())
+      addToBoundedTally(this.#talliesByClient, '', bytes);
     const keys = this.#heaviestKeys.listHeaviestFirst();
     const hasNamespaces = this.#talliesByMessageType.size > 0;
     const clientsByPrefix = this.#groupClientsByPrefix();
@@ -249,6 +254,21 @@ class StatsCollector {
       if (clients.length < STATS_CLIENTS_MAX) clients.push({ name: name.slice(separatorIndex + 1), entries, bytes });
     }
     return clientsByPrefix;
+  }
+
+  /** Returns the bytes counted for `client`. A split command counts at its last entry, which shows its keys and client. */
+  #countRequest({ foreign }: LogEntry, client: string, entryBytes: number): number {
+    if (foreign?.splitCommandId === undefined) {
+      addToBoundedTally(this.#talliesByClient, client, entryBytes);
+      return entryBytes;
+    }
+    const parts = this.#unfinishedCommands.get(foreign.splitCommandId) ?? [];
+    parts.push(entryBytes);
+    this.#unfinishedCommands.set(foreign.splitCommandId, parts);
+    if (foreign.payload.completeCommand === null) return 0;
+    this.#unfinishedCommands.delete(foreign.splitCommandId);
+    for (const bytes of parts) addToBoundedTally(this.#talliesByClient, client, bytes);
+    return sum(parts);
   }
 
   #countChanges(changes: readonly KeyWrite[], client: string, entryBytes: number): void {

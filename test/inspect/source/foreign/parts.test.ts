@@ -2,10 +2,13 @@ import { expect, it } from 'vitest';
 import { readRowContents } from '../../../../src/inspect/browse/row-content.ts';
 import { findNearestMatch } from '../../../../src/inspect/browse/search.ts';
 import { SecretMasker } from '../../../../src/inspect/entry/secrets.ts';
+import { LogData, LogOperation } from '../../../../src/inspect/hashicorp/messages.ts';
+import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
 import { ForeignIndexer } from '../../../../src/inspect/source/foreign/indexer.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { decodeBoltEntry } from '../../../../src/inspect/systems/hashicorp/bolt-reader.ts';
 import { RAFT_BOLTDB } from '../../../../src/inspect/systems/hashicorp/format.ts';
+import { encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
 import { SegmentWriter, segmentFile } from '../../../support/raft-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 
@@ -58,4 +61,27 @@ it('an entry of raft-boltdb is read together with the earlier parts of its comma
   expect(decodeBoltEntry(two)?.index).toBe(2n);
   expect(RAFT_BOLTDB.decodeEntry(two, 0, [one])?.foreign?.payload.description).toBe(COMMAND);
   expect(RAFT_BOLTDB.decodeEntry(two, 0)?.foreign?.payload.description).toBe('part 2 of 2 of a command');
+});
+
+it('stats counts all parts of a Vault value for its key and mount, and an unfinished one for neither', async () => {
+  await using dir = await TempDir.make();
+  const key = 'logical/1/large';
+  const operations = encodeProtoMessage(LogOperation, {
+    type: 2n,
+    key: Buffer.from(key),
+    value: Buffer.alloc(50, 'v'),
+  });
+  const put = Buffer.from(encodeProtoMessage(LogData, { operations })).toString();
+  const writer = new SegmentWriter(1, 0).batch({ ...part(1, 1, 0), text: put.slice(0, 60) }, part(2, 2, 0), {
+    ...part(3, 1, 1),
+    text: put.slice(60),
+  });
+  await dir.write(`raft/wal/${segmentFile(1, 0)}`, writer.file());
+  const stats = await computeLogStats(await locateAnyLog(dir.path));
+  expect(stats.clients).toMatchObject([
+    { name: 'logical/1/', entries: 2 },
+    { name: '', entries: 1 },
+  ]);
+  const bytes = stats.bytes - (stats.clients[1]?.bytes ?? 0);
+  expect(stats).toMatchObject({ keys: [{ key, entries: 1, bytes }], prefixes: [{ bytes }], operations: [{ bytes }] });
 });
