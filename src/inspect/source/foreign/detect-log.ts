@@ -51,7 +51,8 @@ export async function locateLogOnOtherDisk(path: string, walDirectory: string): 
   const defaultDirectory = join(path, existsSync(join(path, 'snap')) ? 'wal' : 'member/wal');
   const snapshotIndex = await findSnapshotIndex(defaultDirectory, layout);
   const isElsewhere = resolve(defaultDirectory) !== resolve(dirname(log.segments[0].path));
-  return { ...log, path, snapshotIndex, ...(isElsewhere && { defaultDirectory }) };
+  const relocate = () => locateLogOnOtherDisk(path, walDirectory);
+  return { ...log, path, snapshotIndex, relocate, ...(isElsewhere && { defaultDirectory }) };
 }
 
 async function findSnapshotIndex(logDirectory: string, layout: LogFileLayout): Promise<bigint> {
