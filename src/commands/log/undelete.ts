@@ -1,5 +1,3 @@
-import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { openHistory } from '../../inspect/source/locate.ts';
 import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
@@ -9,7 +7,9 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { openHistory } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -107,7 +107,7 @@ cluster is modified.`;
       const rows = [...listDeletions(listed, history, !isChosen && !this.jsonEnabled())];
       if (rows.length > 0 && !this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
       for (const { json, line } of rows) await this.writeResult(json, () => line);
-      if (!this.jsonEnabled() && rows.some(({ line }) => /^[~>]/.test(line)))
+      if (!this.jsonEnabled() && rows.some(({ json }) => json.timeIs === 'about' || json.timeIs === 'after'))
         this.note('~ marks an estimated time. > means at some point after that time.');
       const choice = isChosen || since !== undefined ? '' : 'name what you need and ';
       if (rows.length > 0 && !this.jsonEnabled())

@@ -163,7 +163,7 @@ function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: Che
   if (database?.ok === false)
     return {
       // bbolt does not look for a duplicate when it loads its free list. Other damage can crash etcd at once.
-      text: database.problems.every((problem) => problem.endsWith('twice: "already freed"'))
+      text: database.hasOnlyDuplicateFreePage
         ? 'etcd would start, but do not start it: later writes may use a page twice, crashing etcd or destroying keys.'
         : 'Do not start etcd: its state is damaged, so it can crash or overwrite values.',
       notes: [

@@ -89,7 +89,7 @@ export class BoltReader implements ForeignReader {
     const freeListProblem = yield* findFreeListProblem(meta, this.#usedPageIds);
     // A running server reuses the page of its free list, so only that of the latest transaction counts.
     this.#isFreeListDamaged = freeListProblem !== undefined && (yield* isLatestTransaction(meta));
-    if (this.#isFreeListDamaged) this.#reportDamagedPage(meta.freeListPageId ?? 0, meta, freeListProblem);
+    if (this.#isFreeListDamaged) this.#reportDamagedPage(meta.freeListPageId ?? 0, meta, freeListProblem?.text);
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });

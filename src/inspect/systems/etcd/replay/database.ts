@@ -1,12 +1,12 @@
 // Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it. The database is a bbolt file:
 // pages that hold named buckets. The bucket `key` contains the revisions of the users' keys.
 
-import { divideSpace, type PageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { assert } from '../../../../lib/assert.ts';
 import { areBytesEqual } from '../../../../lib/bytes.ts';
 import { type BucketVisitor, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { findFreeListProblem } from '../../../../logfmt/containers/bbolt-free-list.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { divideSpace, type PageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { padLikeMmap, readAhead } from '../../../../logfmt/read-ahead.ts';
 import { readSha256 } from '../../../../logfmt/sha256.ts';
@@ -52,6 +52,8 @@ export interface EtcdDatabaseReport extends StateReport, DatabaseMetadata {
   readonly lastRecord: KeyRecord | undefined;
   /** Whether all pages with data are intact, and no revision is missing. */
   readonly isReadable: boolean;
+  /** Whether its only problem is that a page is on the free list twice. */
+  readonly hasOnlyDuplicateFreePage: boolean;
   readonly isKubernetes: boolean;
   /** Whether it was compacted at its last revision, so that etcd would refuse to compact it again. */
   readonly isCompacted: boolean;
@@ -90,7 +92,7 @@ export function* scanEtcdDatabase<T>(fileBytes: number, options: DatabaseScanOpt
   const { contents, isChanging } = yield* walkUntilStable(fileBytes, options);
   const { boltMeta, metadata, revisions, isBlank } = contents;
   const dataProblems = isChanging ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
-  const freeListProblems = isChanging || contents.freeListProblem === undefined ? [] : [contents.freeListProblem];
+  const freeListProblems = isChanging || contents.freeListProblem === undefined ? [] : [contents.freeListProblem.text];
   const fileProblems: string[] = [];
   const expectedBytes = boltMeta === undefined ? 0 : boltMeta.pageCount * boltMeta.pageSize;
   // Try to read the last expected byte, because the file may have grown since its size was measured.
@@ -127,6 +129,7 @@ export function* scanEtcdDatabase<T>(fileBytes: number, options: DatabaseScanOpt
     lastRevision,
     lastRecord: lastItem && decodeRecord(lastItem.key, lastItem.value, 0),
     isReadable,
+    hasOnlyDuplicateFreePage: problems.length === 1 && !isChanging && contents.freeListProblem?.isDuplicate === true,
     isKubernetes: revisions.hasKubernetesKeys,
     isCompacted: lastRevision === revisions.compactedRevision,
   };
