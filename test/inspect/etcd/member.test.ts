@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openMember } from '../../../src/inspect/etcd/member.ts';
@@ -8,7 +8,6 @@ import type { LogLocation } from '../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
 import { encodeBoltFile } from '../../../src/logfmt/containers/bbolt-writer.ts';
 import { encodeProtoField } from '../../../src/logfmt/replace-fields.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -53,12 +52,6 @@ async function listKeys(location: LogLocation): Promise<string> {
   return [...(await readStateAt(location, { needsValue: () => false })).items].map(({ key }) => key).join(' ');
 }
 
-function copyFixture(name: string): string {
-  const directory = temporaryDirectory();
-  cpSync(fixturePath(name), directory, { recursive: true });
-  return directory;
-}
-
 describe('the database of a member', () => {
   it.each([
     ['with every revision', 'sound', { records: '2 3 3.1 4 5 6', index: 5 }],
@@ -89,22 +82,21 @@ describe('the database of a member', () => {
   });
 
   it('is not an empty state if its root page holds keys', async () => {
-    const directory = copyFixture('etcd/restored');
-    const path = join(directory, 'member/snap/db');
+    const location = await writeMember({ records: '2 3 4 5 6', index: 5, firstEntry: 5 });
+    const path = join(location.path, 'snap/db');
     const bytes = readFileSync(path);
     const meta = bytes.readUInt32LE(4096 + 64) > bytes.readUInt32LE(64) ? 4096 : 0;
     const root = 4096 * bytes.readUInt32LE(meta + 32);
     for (let item = 1; item <= bytes.readUInt16LE(root + 10); item++) bytes.writeUInt32LE(0, root + 16 * item);
     writeFileSync(path, bytes);
-    const location = await locateAnyLog(directory);
     expect((await openMember(location).judgeDatabase()).trust).toBe('damaged');
     await expect(listKeys(location)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   it('is joined with a log on another disk', async () => {
-    const [directory, walDirectory] = [copyFixture('etcd/restored'), join(temporaryDirectory(), 'fast')];
-    const keys = await listKeys(await locateAnyLog(directory));
-    renameSync(join(directory, 'member/wal'), walDirectory);
-    expect(await listKeys(await locateLogOnOtherDisk(directory, walDirectory))).toBe(keys);
+    const { path } = await writeMember({ records: '2 3', index: 2, firstEntry: 3 });
+    const walDirectory = join(temporaryDirectory(), 'fast');
+    renameSync(join(path, 'wal'), walDirectory);
+    expect(await listKeys(await locateLogOnOtherDisk(path, walDirectory))).toBe('k1 k2 k3 k4 k5');
   });
 });
