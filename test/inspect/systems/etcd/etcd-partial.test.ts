@@ -3,6 +3,8 @@ import { expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { EtcdEffectReplay } from '../../../../src/inspect/systems/etcd/replay/effects.ts';
+import { PartialKeyStore } from '../../../../src/inspect/systems/etcd/replay/partial-store.ts';
+import { EMPTY_KEY, toBinaryKey } from '../../../../src/inspect/systems/etcd/request.ts';
 import type { LogEntry } from '../../../../src/inspect/systems/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../../../src/inspect/systems/foreign-replay.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
@@ -59,4 +61,18 @@ it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing fal
   }
   expect(mistakes).toEqual([]);
   expect(sureCount).toBeGreaterThan(50);
+});
+
+it('only assumes that a compared revision is current after an unconditional put', () => {
+  const [store, key] = [new PartialKeyStore(), toBinaryKey(Uint8Array.of(1))];
+  const put = (value?: bigint) => {
+    store.beginRequest();
+    const holds =
+      value && store.evaluateCondition({ key, end: EMPTY_KEY, target: 'modRevision', operator: '=', value });
+    return [holds, store.put(key, Uint8Array.of(1), 0n).revisionBefore];
+  };
+  put(10n);
+  expect(put(20n)).toEqual([true, 20]);
+  put();
+  expect(put(30n)).toEqual(['assumed', undefined]);
 });

@@ -24,6 +24,8 @@ export class PartialKeyStore extends KeyStore {
   readonly #unknownKeys = new Set<BinaryKey>();
   /** Keys whose last change depends on an assumption that the log cannot confirm. */
   readonly #assumedKeys = new Set<BinaryKey>();
+  /** Keys with several revisions above their lower bound, of which a client may have read an outdated one. */
+  readonly #ambiguousKeys = new Set<BinaryKey>();
   /** Whether each lease exists, for the leases granted or revoked in the available entries. */
   readonly #isLeaseAliveById = new Map<bigint, boolean>();
   #deletedRanges: readonly KeyRange[] = [];
@@ -70,7 +72,7 @@ export class PartialKeyStore extends KeyStore {
     // The key has changed since the client read this revision.
     if (Number(value) <= supersededRevision) return false;
     this.#expectedRevisions.set(key, Number(value));
-    return supersededRevision > 0 ? true : 'assumed';
+    return supersededRevision > 0 && !this.#ambiguousKeys.has(key) ? true : 'assumed';
   }
 
   override put(key: BinaryKey, value: Uint8Array, lease: bigint): StoreChange {
@@ -84,6 +86,7 @@ export class PartialKeyStore extends KeyStore {
   override delete(key: BinaryKey): StoreChange {
     const { before, revisionBefore } = this.#takePreviousState(key);
     super.delete(key);
+    this.#ambiguousKeys.delete(key);
     this.#deletedKeys.add(key);
     const isCertain = before !== UNKNOWN_KEY_STATE || revisionBefore !== undefined;
     const assumption = isCertain ? undefined : 'it existed';
@@ -133,9 +136,11 @@ export class PartialKeyStore extends KeyStore {
     const item = this.get(key);
     const expectedRevision = this.#expectedRevisions.get(key);
     // A client that expects a newer revision has seen the key's last change. That confirms an assumed change.
-    const isConfirmed = expectedRevision !== undefined && (item?.modRevision ?? 0) > 0;
+    const isAmbiguous = expectedRevision === undefined || this.#ambiguousKeys.has(key);
+    const isConfirmed = !isAmbiguous && (item?.modRevision ?? 0) > 0;
     const isKnown = exists === true || isConfirmed;
-    const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;
+    const revisionBefore = !isAmbiguous && (isKnown || item === undefined) ? expectedRevision : undefined;
+    if (isAmbiguous && exists !== false) this.#ambiguousKeys.add(key);
     for (const keys of [this.#expectedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
       keys.delete(key);
     if (exists === false || expectedRevision === 0) return { before: undefined, revisionBefore };
