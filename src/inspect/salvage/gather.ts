@@ -3,6 +3,8 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
+import type { Anchor } from '../etcd/history/log-run.ts';
+import { hasPut, lacksPut, pairCopies } from '../etcd/salvage/logged-copies.ts';
 import { createChangedFileError, throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { LogFile } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
@@ -18,7 +20,6 @@ import {
   type Verdicts,
 } from '../systems/etcd/salvage/evidence.ts';
 import { ExactReplay, listCertainRecords, listStarts } from '../systems/etcd/salvage/exact-replay.ts';
-import type { Pairing } from '../systems/etcd/salvage/log-survey.ts';
 import { getRevision, hasGap, toPosition } from '../systems/etcd/salvage/positions.ts';
 import { type ScannedDatabase, scanDatabase } from '../systems/etcd/salvage/scan-database.ts';
 import {
@@ -161,7 +162,7 @@ function isDetached(
 ): boolean {
   const isTied = ({ survey }: LogPart) =>
     replayed.some(({ to }) => survey.continuesFrom(to.index)) ||
-    files.some(({ copies }) => survey.pairWith(copies).length > 1);
+    files.some(({ copies }) => pairCopies(survey, copies).length > 1);
   return parts.length > 0 && !parts.some(isTied);
 }
 
@@ -186,8 +187,8 @@ function isSameCluster(one: ScannedDatabase, other: ScannedDatabase): boolean {
 
 /** The entries after `from`, up to `to`, have been replayed exactly. */
 interface Replayed {
-  readonly from: Pairing;
-  readonly to: Pairing;
+  readonly from: Anchor;
+  readonly to: Anchor;
 }
 
 /** Replays each part from its oldest certain state. Returns only the parts that the databases do not contradict. */
@@ -208,7 +209,7 @@ async function replayLogs(
       ? [{ index: 0n, revision: 1 }]
       : [
           ...replayed.map(({ to }) => to).filter(({ index }) => survey.continuesFrom(index)),
-          ...listStarts(survey, survey.pairWith(survivors), files),
+          ...listStarts(survey, pairCopies(survey, survivors), files),
         ];
     for (const from of starts) {
       const records = listCertainRecords(judgeKeys(evidence, from.revision), survey);
@@ -245,12 +246,12 @@ async function addUnplacedWrites(
   let doneThrough = 0n;
   for (const part of parts) {
     const { survey } = part;
-    const pairings = survey.pairWith(copies);
-    checkValues(verdicts, part, pairings);
+    const anchors = pairCopies(survey, copies);
+    checkValues(verdicts, part, anchors);
     const replay = replayed.find(({ from, to }) => from.index <= survey.last && survey.last <= to.index);
     if (survey.last <= doneThrough || replay !== undefined) continue;
     doneThrough = survey.last;
-    const writes = new UnplacedWrites(verdicts, pairings, survey.last >= lastIndex);
+    const writes = new UnplacedWrites(verdicts, anchors, survey.last >= lastIndex);
     await visitPart(part, 0n, onProgress, (entry, file) => writes.add(entry, file));
     nextRevision = writes.finish(nextRevision);
   }
@@ -258,15 +259,15 @@ async function addUnplacedWrites(
 }
 
 /** The log has checksums, so a value that it puts under the same key is intact, and one that it should put but lacks is not. */
-function checkValues({ keys }: Verdicts, { survey }: LogPart, pairings: readonly Pairing[]): void {
-  const [start = Infinity, end = 0] = [pairings[1]?.revision, pairings.at(-1)?.revision];
+function checkValues({ keys }: Verdicts, { survey }: LogPart, anchors: readonly Anchor[]): void {
+  const [start = Infinity, end = 0] = [anchors[1]?.revision, anchors.at(-1)?.revision];
   for (const [key, verdict] of keys) {
     const { record, doubts } = verdict;
     if (record.quality === 'checksummed' || !verdict.exists) continue;
     const revision = getRevision(record.position);
-    if (start <= revision && revision <= end && survey.lacksPut(record))
+    if (start <= revision && revision <= end && lacksPut(survey, record))
       keys.set(key, addDoubt(verdict, 'unconfirmed'));
-    if (survey.findPut(record) === undefined) continue;
+    if (!hasPut(survey, record)) continue;
     keys.set(key, {
       ...verdict,
       record: { ...record, quality: 'checksummed' },

@@ -1,18 +1,18 @@
 // Reads the committed entries of a member's log for a salvage, split at the damage in it.
 
+import { LogRun } from '../etcd/history/log-run.ts';
 import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { readForeignBatches } from '../source/foreign/read.ts';
 import { ForeignScan } from '../source/foreign/scan.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { createLogProgress, type OnProgress } from '../source/progress.ts';
 import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
-import { LogSurvey } from '../systems/etcd/salvage/log-survey.ts';
 import type { ForeignMember, LogEntry } from '../systems/foreign-entry.ts';
 
 /** Consecutive entries. */
 export interface LogPart {
   readonly location: LogLocation;
-  readonly survey: LogSurvey;
+  readonly survey: LogRun;
   /** Whether it begins with the first entry of a cluster that had no data. */
   readonly isFromBirth: boolean;
 }
@@ -60,7 +60,7 @@ export async function surveyLog(location: LogLocation, applied: Applied, onProgr
     }
     const isFromBirth = entry.index === 1n && startsFromNonEmptyState !== true;
     if (parts.at(-1)?.survey.last !== entry.index - 1n)
-      parts.push({ location, survey: new LogSurvey(entry.index), isFromBirth });
+      parts.push({ location, survey: new LogRun(entry.index), isFromBirth });
     parts.at(-1)?.survey.add(entry);
   });
   return { parts, clusterId: metadata.cluster, members: current, uncommitted };

@@ -6,7 +6,9 @@ import { formatLogArguments, isRevisionLog, type LogLocation } from '../locate.t
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { createUnreadableFileError, DatabaseFile } from '../../etcd/database-file.ts';
-import { type Anchor, LogRun } from '../../systems/etcd/history/alignment.ts';
+import { type Anchor, LogRun } from '../../etcd/history/log-run.ts';
+import { mayHaveWritten } from '../../etcd/history/same-history.ts';
+import { findAnchors, findFirstCause, findLastAnchor } from '../../systems/etcd/history/alignment.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
 import { type PastMoment } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
@@ -28,7 +30,7 @@ export interface PlacedFile extends PastFile {
 
 interface Place {
   /** The oldest entry whose revision in the file is known. */
-  readonly anchor: Anchor;
+  readonly anchor: Anchor & { readonly term: bigint };
   /** The first entry that may have made one of the file's revisions up to the anchor. */
   readonly firstCause: bigint | undefined;
   /** The last entry that follows the file without a gap. */
@@ -191,7 +193,7 @@ export class EtcdPast {
     const runs = isRevisionLog(this.#location) ? [] : await this.#readRuns();
     const placed: PlacedFile[] = [];
     for (const file of this.files) {
-      const run = runs.find((each) => isInRun(file, each));
+      const run = runs.find((each) => each.continuesFrom(file.index));
       const isPlaced = run !== undefined && (file === this.database || (await this.#hasWritten(run, file)));
       placed.push({ ...file, place: isPlaced ? await this.#findPlace(file, run) : undefined });
     }
@@ -202,22 +204,30 @@ export class EtcdPast {
   async #hasWritten(run: LogRun, backup: PastFile): Promise<boolean> {
     const { database } = this;
     const [older, newer] = database && database.index < backup.index ? [database, backup] : [backup, database];
-    const canCompare = newer !== undefined && isInRun(older, run) && isInRun(newer, run);
-    if (run.mayHaveWritten(backup) && (!canCompare || (await this.#leadsTo(older, undefined, newer)))) return true;
+    const canCompare = newer !== undefined && run.continuesFrom(older.index) && run.continuesFrom(newer.index);
+    if (
+      mayHaveWritten(run, backup.index, backup.traces.at(-1)) &&
+      (!canCompare || (await this.#leadsTo(older, undefined, newer)))
+    )
+      return true;
     if (database !== undefined && compareRevisions(backup, database) === 'same') return false;
     throw createOtherHistoryError(backup.name, this.#location.path);
   }
 
   async #findPlace(file: PastFile, run: LogRun): Promise<Place> {
-    let anchor = run.findLastAnchor(file);
+    let anchor = findLastAnchor(run, file);
     let attempts = 0;
-    for (const candidate of run.findAnchors(file)) {
+    for (const candidate of findAnchors(run, file)) {
       if (++attempts > ANCHOR_ATTEMPTS_MAX) break;
       if (!(await this.#leadsTo(file, candidate, file))) continue;
       anchor = candidate;
       break;
     }
-    return { anchor, firstCause: run.findFirstCause(file, anchor.revision), logEnd: run.last };
+    return {
+      anchor: { ...anchor, term: run.findTerm(anchor.index) },
+      firstCause: findFirstCause(run, file, anchor.revision),
+      logEnd: run.last,
+    };
   }
 
   /** Splits the log at its gaps. */
@@ -250,10 +260,6 @@ export class EtcdPast {
     for await (const batch of readForeignBatches(this.#location, { signal: this.#signal }))
       yield batch.flatMap(({ item }) => (item.type === 'entry' && item.isOverwritten !== true ? item.frame : []));
   }
-}
-
-function isInRun({ index }: PastFile, { first, last }: LogRun): boolean {
-  return first - 1n <= index && index <= last;
 }
 
 /** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */

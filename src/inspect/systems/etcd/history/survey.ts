@@ -5,16 +5,16 @@ import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { type BinaryKey, toKeyBytes } from '../request.ts';
 import { type EtcdDatabase, type KeyRecord } from './records.ts';
 
-/** The first change of a revision. */
+/** A change, reduced to what identifies the entry that made it. */
 export type RevisionTrace =
-  | { readonly type: 'put'; readonly hash: number; readonly keyHash: number }
-  | { readonly type: 'delete'; readonly key: BinaryKey; readonly hadLease: boolean };
+  | { readonly type: 'put'; readonly revision: number; readonly hash: number; readonly keyHash: number }
+  | { readonly type: 'delete'; readonly revision: number; readonly key: BinaryKey; readonly hadLease: boolean };
 
 export interface DatabaseSurvey extends Pick<EtcdDatabase, 'index' | 'firstRevision' | 'members'> {
   readonly lastRevision: number;
   readonly hasAlarm: boolean;
   readonly hasAuthentication: boolean;
-  /** The last revisions, ending with `lastRevision`. */
+  /** The first change of each of the last revisions, ending with `lastRevision`. */
   readonly traces: readonly RevisionTrace[];
   /** For the first change of each revision that the file still has: the revision, then a hash of the change. */
   readonly fingerprints: readonly number[];
@@ -48,14 +48,20 @@ export function* surveyDatabase(database: EtcdDatabase, needsFingerprints: boole
   };
 }
 
-function toTrace({ key, stored }: KeyRecord, hadLease: boolean): RevisionTrace {
-  if (stored === undefined) return { type: 'delete', key, hadLease };
-  return { type: 'put', hash: hashPut(key, stored.value), keyHash: hashPut(key, undefined) };
+function toTrace({ revision, key, stored }: KeyRecord, hadLease: boolean): RevisionTrace {
+  if (stored === undefined) return { type: 'delete', revision, key, hadLease };
+  return tracePut(revision, key, crc32(stored.value));
+}
+
+export function tracePut(revision: number, key: BinaryKey, valueCrc: number): RevisionTrace & { readonly type: 'put' } {
+  // A hash has 52 bits, because 32 would collide in a large database.
+  const keyHash = crc32(toKeyBytes(key)) * 2 ** 20;
+  return { type: 'put', revision, hash: keyHash + (valueCrc >>> 0) + 1, keyHash };
 }
 
 /** `value` is undefined for a put that keeps the key's value. */
 export function hashPut(key: BinaryKey, value: Uint8Array | undefined): number {
-  return crc32(toKeyBytes(key)) ^ (value === undefined ? 0 : Math.imul(~crc32(value), 31));
+  return value === undefined ? tracePut(0, key, 0).keyHash : tracePut(0, key, crc32(value)).hash;
 }
 
 /** Compares the revisions that two files both have. */

@@ -4,9 +4,9 @@
 // deletions. So any leaf, even a freed one, has every record in its span that still matters, and a record that one leaf
 // spans but lacks has been compacted away. What a freed leaf cannot show is whether its keys were deleted later.
 
-import { compareBigInts } from '../../../../lib/math.ts';
+import { compareBigInts, countWhile } from '../../../../lib/math.ts';
 import type { BinaryKey } from '../request.ts';
-import { countWhile, findGaps, getRevision, hasGap, type Position, type Span, toPosition } from './positions.ts';
+import { findGaps, getRevision, hasGap, type Position, type Span, toPosition } from './positions.ts';
 
 /** Consecutive records: a leaf page, the part of one between damaged records, or all that a replay has made. */
 export interface Stretch {

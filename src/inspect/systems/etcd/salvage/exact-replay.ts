@@ -3,6 +3,8 @@
 
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
+import type { Anchor, LogRun } from '../../../etcd/history/log-run.ts';
+import { mayHaveMade } from '../../../etcd/salvage/logged-copies.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import { KeyStore, type StoreChange } from '../replay/key-store.ts';
 import type { EtcdReplay } from '../replay/replay.ts';
@@ -17,7 +19,6 @@ import {
   type Stretch,
   type Verdicts,
 } from './evidence.ts';
-import type { LogSurvey, Pairing } from './log-survey.ts';
 import { findGaps, getRevision, toPosition } from './positions.ts';
 import type { ScannedDatabase } from './scan-database.ts';
 import { createReplayAt, type SavedSettings } from './settings.ts';
@@ -25,30 +26,25 @@ import { createReplayAt, type SavedSettings } from './settings.ts';
 /** A flipped bit spoils one record. So many in a row mean that the log has another history. */
 const MISMATCHES_IN_A_ROW_MAX = 2;
 
-/** Lists the moments from which `log` may be replayed, oldest first. `pairings` are those of `log`. */
-export function listStarts(log: LogSurvey, pairings: readonly Pairing[], files: readonly ScannedDatabase[]): Pairing[] {
+/** Lists the moments from which `log` may be replayed, oldest first. `anchors` are those of `log`. */
+export function listStarts(log: LogRun, anchors: readonly Anchor[], files: readonly ScannedDatabase[]): Anchor[] {
   const starts = files.flatMap((file) => {
     const [root] = file.roots;
-    const lastPut = file.copies.findLast(({ isDelete }) => !isDelete);
-    if (file.hasValidHash && root !== undefined && log.continuesFrom(root.index)) {
-      // A restore restarts the indexes, so the index of a backup does not prove that this log has written it.
-      const precedesPuts = (log.firstPutIndex ?? log.last + 1n) > root.index;
-      const isCause = lastPut !== undefined && (log.findPut(lastPut) ?? log.last + 1n) <= root.index;
-      if (precedesPuts || isCause) return { index: root.index, revision: file.lastRevision };
-    }
+    if (file.hasValidHash && root !== undefined && mayHaveMade(log, root.index, file.copies))
+      return { index: root.index, revision: file.lastRevision };
     const [hole] = findGaps(
       files.flatMap((each) => (each.compactedThrough > file.compactedThrough ? [] : each.stretches)),
       toPosition(file.lastRevision + 1),
     );
     const end = hole === undefined ? file.lastRevision + 1 : getRevision(hole.start);
     // The first pair may be that of a failed repetition. A later one is not, because the log has all entries since.
-    return pairings.slice(1).findLast(({ revision }) => file.compactedThrough <= revision && revision < end) ?? [];
+    return anchors.slice(1).findLast(({ revision }) => file.compactedThrough <= revision && revision < end) ?? [];
   });
   return starts.sort((a, b) => Number(a.index - b.index));
 }
 
 /** Returns the record of each key, if they are all known. A doubtful value matters only if the log tests it. */
-export function listCertainRecords({ keys, holes }: Verdicts, log: LogSurvey): readonly RecordCopy[] | undefined {
+export function listCertainRecords({ keys, holes }: Verdicts, log: LogRun): readonly RecordCopy[] | undefined {
   const existing = [...keys.values()].filter(({ exists }) => exists);
   const isCertain = existing.every(
     ({ record, doubts }) =>
@@ -62,9 +58,9 @@ export function listCertainRecords({ keys, holes }: Verdicts, log: LogSurvey): r
 class ChecksumStore extends KeyStore {
   /** Has no entry for a put that keeps the value. */
   readonly newCrcs = new Map<BinaryKey, number>();
-  readonly #log: LogSurvey;
+  readonly #log: LogRun;
 
-  constructor(log: LogSurvey) {
+  constructor(log: LogRun) {
     super();
     this.#log = log;
   }
@@ -80,7 +76,7 @@ class ChecksumStore extends KeyStore {
   }
 }
 
-export interface ReplayStart extends Pairing {
+export interface ReplayStart extends Anchor {
   readonly records: readonly RecordCopy[];
   readonly readValue: (record: RecordCopy) => Uint8Array;
   readonly settings: readonly SavedSettings[];
@@ -106,7 +102,7 @@ export class ExactReplay {
   }
 
   /** Returns undefined if the users or leases of that time are not known. `survivors` are ordered by position. */
-  static create(log: LogSurvey, start: ReplayStart, survivors: readonly RecordCopy[]): ExactReplay | undefined {
+  static create(log: LogRun, start: ReplayStart, survivors: readonly RecordCopy[]): ExactReplay | undefined {
     const keys = new ChecksumStore(log);
     const replay = createReplayAt(start.index, keys, start.settings, log);
     for (const record of start.records) {

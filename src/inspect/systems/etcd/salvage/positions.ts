@@ -1,6 +1,6 @@
 // Positions in etcd's history, and sets of spans between them.
 
-import { compareBigInts, maxBigInt } from '../../../../lib/math.ts';
+import { compareBigInts, countWhile, maxBigInt } from '../../../../lib/math.ts';
 import { decodeUint64BE, isTombstone, REVISION_KEY_BYTES } from '../replay/revisions.ts';
 
 /** A change's revision and its number within that revision, as one integer that sorts as etcd's records do. */
@@ -61,15 +61,4 @@ export function findGaps(spans: readonly Span[], end: Position): readonly Span[]
 export function hasGap(gaps: readonly Span[], start: Position, end?: Position): boolean {
   const gap = gaps[countWhile(gaps, (each) => each.end <= start)];
   return gap !== undefined && (end === undefined || (start < end && gap.start < end));
-}
-
-/** Counts the first items that pass a test, by binary search. No later item may pass it. */
-export function countWhile<T>(items: readonly T[], passes: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (passes(items[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

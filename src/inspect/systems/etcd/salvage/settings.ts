@@ -17,11 +17,11 @@ import {
   UserAddRequest,
   UserOptions,
 } from '../../../etcd/format/messages.ts';
+import type { LogRun, SettingChange } from '../../../etcd/history/log-run.ts';
 import type { KeyStore } from '../replay/key-store.ts';
 import { ACCESS_BY_PERMISSION_TYPE, AuthStore } from '../replay/permissions.ts';
 import { ALARM_ACTIVATE, EtcdReplay } from '../replay/replay.ts';
 import { changesUsers, toKeyBytes } from '../request.ts';
-import type { LogSurvey, SettingChange } from './log-survey.ts';
 import type { BucketName, Root } from './roots.ts';
 
 export type SavedSettings = Pick<Root, 'index' | 'buckets' | 'scheduledCompaction'> & { readonly revision: number };
@@ -134,7 +134,7 @@ export function createReplayAt(
   index: bigint,
   keys: KeyStore,
   candidates: readonly SavedSettings[],
-  log: LogSurvey,
+  log: LogRun,
 ): EtcdReplay | undefined {
   const listChanges = (after: bigint, through: bigint) =>
     log.settingChanges.filter((change) => after < change.index && change.index <= through);
@@ -172,7 +172,7 @@ export interface LastSettings {
  */
 export function findLastSettings(
   candidates: readonly SavedSettings[],
-  logs: readonly LogSurvey[],
+  logs: readonly LogRun[],
   reachesEnd: boolean,
 ): LastSettings {
   const savedAccounts = candidates.find((each) => hasBuckets(each, AUTH_BUCKETS));
@@ -198,8 +198,8 @@ export function findLastSettings(
 /** Lists the events after `index` up to the first entry that no log has. `last` is the entry before that one. */
 function listLaterEvents<T extends { readonly index: bigint }>(
   index: bigint,
-  logs: readonly LogSurvey[],
-  listEvents: (log: LogSurvey) => readonly T[],
+  logs: readonly LogRun[],
+  listEvents: (log: LogRun) => readonly T[],
 ): { readonly events: readonly T[]; readonly last: bigint } {
   let last = index;
   const events = logs.flatMap((log) => {

@@ -2,15 +2,16 @@
 // failed. So they never make a key certain: they supply values that are probably newer, and name keys that are in doubt.
 
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
+import { countWhile } from '../../../../lib/math.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
+import type { Anchor } from '../../../etcd/history/log-run.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import { KeyStore, type StoreChange, UNKNOWN_VALUE } from '../replay/key-store.ts';
 import { PartialKeyStore } from '../replay/partial-store.ts';
 import { EtcdReplay } from '../replay/replay.ts';
 import { type BinaryKey, decodeEtcdRequest, listSteps } from '../request.ts';
 import { addDoubt, type KeyVerdict, type RecordCopy, type SourceFile, type Verdicts } from './evidence.ts';
-import type { Pairing } from './log-survey.ts';
-import { countWhile, getRevision, hasGap, toPosition } from './positions.ts';
+import { getRevision, hasGap, toPosition } from './positions.ts';
 
 /** The last write of a key in the log. */
 interface Write extends Pick<RecordCopy, 'file' | 'offset' | 'bytes' | 'lease'> {
@@ -39,13 +40,13 @@ export class UnplacedWrites {
   /** The keys of the verdicts by name and lease, so that a deletion need not look at all of them. */
   readonly #knownKeys = new KeyStore();
   readonly #verdicts: Verdicts;
-  readonly #pairings: readonly Pairing[];
+  readonly #anchors: readonly Anchor[];
   readonly #isLogNewest: boolean;
 
-  /** `pairings` are ordered. `isLogNewest` means that no database has applied a later entry than the log has. */
-  constructor(verdicts: Verdicts, pairings: readonly Pairing[], isLogNewest: boolean) {
+  /** `anchors` are ordered. `isLogNewest` means that no database has applied a later entry than the log has. */
+  constructor(verdicts: Verdicts, anchors: readonly Anchor[], isLogNewest: boolean) {
     this.#verdicts = verdicts;
-    this.#pairings = pairings;
+    this.#anchors = anchors;
     this.#isLogNewest = isLogNewest;
     for (const [key, { exists, record }] of verdicts.keys) {
       if (record.lease !== 0n) this.#knownKeys.grantLease(record.lease);
@@ -113,8 +114,8 @@ export class UnplacedWrites {
 
   /** Whether an entry can have made a revision that is lost, and that follows what is known about its key. */
   #mayBeLost(index: bigint, known: KeyVerdict | undefined): boolean {
-    const earlier = this.#pairings[countWhile(this.#pairings, (pairing) => pairing.index <= index) - 1];
-    const later = this.#pairings[countWhile(this.#pairings, (pairing) => pairing.index < index)];
+    const earlier = this.#anchors[countWhile(this.#anchors, (anchor) => anchor.index <= index) - 1];
+    const later = this.#anchors[countWhile(this.#anchors, (anchor) => anchor.index < index)];
     if (later === undefined) return this.#isLogNewest || known === undefined;
     const start = toPosition(Math.max(earlier?.revision ?? 0, getRevision(known?.exposedFrom ?? 0n)));
     return hasGap(this.#verdicts.holes, start, toPosition(later.revision + 1));
