@@ -1,3 +1,5 @@
+import { isDirectory } from '../../cli/log/compared-logs.ts';
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { existsSync, rmSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -50,19 +52,23 @@ members, use raft log diff; to see how to replace the damaged one, run raft log 
       default: 'keep',
     }),
     ...backupFlag,
+    ...walDirFlag,
   };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(LogSalvage);
-    const { output, backup: backups = [] } = flags;
+    const { output, backup: backups = [], 'wal-dir': walDirectory } = flags;
     const request = { command: `raft log salvage --output ${quoteShellArg(output)}`, flags, note: this.note };
     const paths = argv.length > 0 ? argv.map(String) : [await chooseInstalledLog({ ...request, program: 'etcd' })];
     const quotedInputs = [...paths.map(quoteShellArg), ...backups.map((name) => `--backup ${quoteShellArg(name)}`)];
+    if (walDirectory !== undefined && paths.filter(isDirectory).length !== 1)
+      throw createUsageError('--wal-dir names the log of one data directory.');
+    if (walDirectory !== undefined) quotedInputs.push(`--wal-dir ${quoteShellArg(walDirectory)}`);
     const names = { output, report: `${output}.report.ndjson`, inputs: quotedInputs.join(' ') };
     const inputs = [];
     for (const name of new Set([...paths, ...backups]))
-      inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name));
-    await throwIfUnwritable([output, names.report], paths);
+      inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name, walDirectory));
+    await throwIfUnwritable([output, names.report], paths.concat(walDirectory ?? []));
     const { salvage } = await import('../../inspect/salvage/salvage.ts');
     const { listReportLines, renderSalvage } = await import('../../cli/log/salvage-lines.ts');
     let bar: ProgressBar | undefined;

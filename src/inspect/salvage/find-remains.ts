@@ -1,5 +1,6 @@
 // Finds the files of etcd in what the user names. It does not go by their first bytes, which may be lost.
 
+import { locateLogOnOtherDisk } from '../source/foreign/detect-log.ts';
 import { realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -25,11 +26,14 @@ export interface Remains {
 }
 
 /** `name` is what messages call `path`. Errors: `no-such-file`, `damaged`, `unsupported`, `not-permitted`. */
-export async function findRemains(path: string, name: string): Promise<Remains> {
+export async function findRemains(path: string, name: string, walDirectory?: string): Promise<Remains> {
   const stats = await stat(path).catch((error: unknown) => Promise.reject(createReadError(name, error)));
-  const found = await locateAnyLog(path).catch((error: unknown) =>
-    toRaftError(error).code === 'not-permitted' ? Promise.reject(error) : undefined,
-  );
+  const found =
+    walDirectory !== undefined && stats.isDirectory()
+      ? await locateLogOnOtherDisk(path, walDirectory)
+      : await locateAnyLog(path).catch((error: unknown) =>
+          toRaftError(error).code === 'not-permitted' ? Promise.reject(error) : undefined,
+        );
   const log = found?.segments[0].format?.system === 'etcd' ? found : undefined;
   if (!stats.isDirectory()) return { databases: log ? [] : [await requireDatabase(path, name)], log };
   const databases: SourceFile[] = [];
