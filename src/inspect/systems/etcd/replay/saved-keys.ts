@@ -1,16 +1,20 @@
 import { decodeUtf8, encodeUtf8 } from '../../../../lib/bytes.ts';
-import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
-import { AlarmMember } from '../../../etcd/format/messages.ts';
+import {
+  decodeLeases,
+  readSmallBuckets,
+  restorePermissions,
+  restoreReplay,
+  SETTINGS_BUCKETS,
+} from '../../../etcd/store/saved-settings.ts';
 import type { RereadValue, SavedReplay } from '../../foreign-replay.ts';
 import type { StateFileRequest } from '../../log-format.ts';
 import { GuidedReplay, PastKeyStore } from '../history/guided-replay.ts';
-import { type EtcdDatabase } from '../history/records.ts';
+import type { EtcdDatabase } from '../history/records.ts';
 import { type BinaryKey, toBinaryKey, toKeyBytes } from '../request.ts';
 import { describeDatabaseDamage, scanEtcdDatabase } from './database.ts';
 import { EtcdEffectReplay } from './effects.ts';
-import { AuthStore } from './permissions.ts';
-import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
+import { EtcdReplay } from './replay.ts';
 
 /** An old revision of a database. */
 export interface PastMoment {
@@ -34,11 +38,19 @@ export function* readSavedKeys(
   const { revision = Number.POSITIVE_INFINITY, index, term = 0n } = moment ?? {};
   if (revision < database.firstRevision) return undefined;
   const keys = new PastKeyStore(needsValue);
-  const { permissions, settle } = yield* readSettings(database, keys);
+  const settings = yield* readSmallBuckets(database, SETTINGS_BUCKETS);
+  const settle = () => {
+    keys.settle([...decodeLeases(settings).keys()], database.firstRevision);
+    return restoreReplay(settings, keys);
+  };
   const guide =
     index === undefined
       ? undefined
-      : new GuidedReplay(keys, { index: database.index, permissions, settle }, needsValue);
+      : new GuidedReplay(
+          keys,
+          { index: database.index, permissions: restorePermissions(settings), settle },
+          needsValue,
+        );
   const lastRevision = yield* database.readRecords((record) => {
     if (record.revision > revision) guide?.expect(record);
     else if (record.stored === undefined) keys.delete(record.key);
@@ -52,33 +64,6 @@ export function* readSavedKeys(
   const position = moment === undefined ? database : { index: index ?? BigInt(revision), term };
   const replay = new EtcdEffectReplay(applier, needsValue, database.members);
   return { replay, index: position.index, term: position.term };
-}
-
-/** Reads the leases, users and alarms. `settle` applies the leases to `keys`, and returns an exact replay. */
-function* readSettings(database: EtcdDatabase, keys: PastKeyStore) {
-  const permissions = new AuthStore();
-  const replay = new EtcdReplay({ keys, permissions });
-  yield* database.readItems('auth', ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value));
-  yield* database.readItems('authUsers', ({ value }) => permissions.restoreUser(value));
-  yield* database.readItems('authRoles', ({ value }) => permissions.restoreRole(value));
-  // In this bucket, the key holds the entire record (etcdserverpb.AlarmMember).
-  yield* database.readItems('alarm', ({ key }) => {
-    const alarm = ProtoMessage.decode(key);
-    if (alarm !== undefined)
-      replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(AlarmMember.memberId), alarm.getUint64(AlarmMember.alarm));
-  });
-  const leases: bigint[] = [];
-  yield* database.readItems('lease', ({ key }) => leases.push(decodeLeaseId(key)));
-  const settle = () => {
-    keys.settle(leases, database.firstRevision);
-    return replay;
-  };
-  return { permissions, settle };
-}
-
-/** Decodes a lease ID as a bigint, because it has up to 63 bits. */
-function decodeLeaseId(key: Uint8Array): bigint {
-  return key.length < 8 ? 0n : new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0);
 }
 
 /** Loads the last state of a file that stands alone. Returns undefined if a page is damaged, or etcd keeps writing. */

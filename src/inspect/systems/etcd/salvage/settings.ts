@@ -6,36 +6,37 @@ import type { BoltPair } from '../../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { encodeProtoMessage } from '../../../../logfmt/replace-fields.ts';
 import {
-  AlarmMember,
   AuthPermission,
   AuthRequest,
   AuthRole,
   AuthUser,
   ChangePasswordRequest,
   RaftRequest,
-  StoredLease,
   UserAddRequest,
   UserOptions,
 } from '../../../etcd/format/messages.ts';
 import type { LogRun, SettingChange } from '../../../etcd/history/log-run.ts';
+import {
+  AUTH_BUCKETS,
+  decodeLeases,
+  restorePermissions,
+  restoreReplay,
+  SETTINGS_BUCKETS,
+} from '../../../etcd/store/saved-settings.ts';
 import type { KeyStore } from '../replay/key-store.ts';
-import { ACCESS_BY_PERMISSION_TYPE, AuthStore } from '../replay/permissions.ts';
-import { ALARM_ACTIVATE, EtcdReplay } from '../replay/replay.ts';
+import { ACCESS_BY_PERMISSION_TYPE, type AuthStore } from '../replay/permissions.ts';
+import type { EtcdReplay } from '../replay/replay.ts';
 import { changesUsers, toKeyBytes } from '../request.ts';
 import type { BucketName, Root } from './roots.ts';
 
 export type SavedSettings = Pick<Root, 'index' | 'buckets' | 'scheduledCompaction'> & { readonly revision: number };
-
-export const AUTH_BUCKETS = ['auth', 'authUsers', 'authRoles'] as const;
-
-const REPLAY_BUCKETS = [...AUTH_BUCKETS, 'lease', 'alarm'] as const;
 
 /** The settings of a new cluster, before the first entry of its log. */
 export const EMPTY_SETTINGS: SavedSettings = {
   index: 0n,
   revision: 1,
   scheduledCompaction: 0,
-  buckets: new Map(REPLAY_BUCKETS.map((name) => [name, []])),
+  buckets: new Map(SETTINGS_BUCKETS.map((name) => [name, []])),
 };
 
 function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): boolean {
@@ -44,14 +45,12 @@ function hasBuckets({ buckets }: SavedSettings, names: readonly BucketName[]): b
 
 /** Users and roles with all that etcd stores about them. `AuthStore` has only what decides about a request. */
 export class Accounts {
-  readonly permissions: AuthStore = new AuthStore();
+  readonly permissions: AuthStore;
   readonly #credentials = new Map<string, { readonly password: Uint8Array; readonly options: Uint8Array }>();
 
   constructor({ buckets }: SavedSettings) {
-    for (const { key, value } of buckets.get('auth') ?? []) this.permissions.restoreSetting(decodeUtf8(key), value);
-    for (const { value } of buckets.get('authRoles') ?? []) this.permissions.restoreRole(value);
+    this.permissions = restorePermissions(buckets);
     for (const { key, value } of buckets.get('authUsers') ?? []) {
-      this.permissions.restoreUser(value);
       const user = ProtoMessage.decode(value);
       if (user)
         this.#credentials.set(decodeUtf8(key), {
@@ -120,12 +119,6 @@ export function encodeUint64BE(value: bigint): Uint8Array {
   return bytes;
 }
 
-/** Returns the TTL of each lease by its ID. */
-function decodeLeases(saved: SavedSettings | undefined): Map<bigint, bigint> {
-  const leases = (saved?.buckets.get('lease') ?? []).flatMap(({ value }) => ProtoMessage.decode(value) ?? []);
-  return new Map(leases.map((lease) => [lease.getUint64(StoredLease.id), lease.getUint64(StoredLease.ttl)]));
-}
-
 /**
  * Creates a replay with the settings as they were after the entry `index`, and grants the leases of that time in `keys`.
  * Returns undefined if none of `candidates` leads to those settings.
@@ -140,14 +133,12 @@ export function createReplayAt(
     log.settingChanges.filter((change) => after < change.index && change.index <= through);
   const saved = candidates.find(
     (each) =>
-      hasBuckets(each, REPLAY_BUCKETS) && log.continuesFrom(each.index) && !listChanges(index, each.index).length,
+      hasBuckets(each, SETTINGS_BUCKETS) && log.continuesFrom(each.index) && !listChanges(index, each.index).length,
   );
   if (saved === undefined) return undefined;
-  const replay = new EtcdReplay({ keys, permissions: new Accounts(saved).permissions });
-  for (const alarm of (saved.buckets.get('alarm') ?? []).flatMap(({ key }) => ProtoMessage.decode(key) ?? []))
-    replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(AlarmMember.memberId), alarm.getUint64(AlarmMember.alarm));
+  const replay = restoreReplay(saved.buckets, keys);
   for (const change of listChanges(saved.index, index)) replay.apply(change);
-  const isAlive = new Map([...decodeLeases(saved).keys()].map((id) => [id, true]));
+  const isAlive = new Map([...decodeLeases(saved.buckets).keys()].map((id) => [id, true]));
   // A lease that the log revokes later existed, and one that it grants later did not.
   for (const event of log.leaseEvents.toReversed())
     if (index < event.index && event.index <= saved.index) isAlive.set(event.id, event.ttlSeconds === undefined);
@@ -180,7 +171,7 @@ export function findLastSettings(
   const changes = listLaterEvents(savedAccounts?.index ?? 0n, logs, (log) => log.settingChanges);
   for (const change of changes.events) if (changesUsers(change.operation)) accounts?.apply(change);
   const savedLeases = candidates.find((each) => each.buckets.has('lease'));
-  const leases = decodeLeases(savedLeases);
+  const leases = decodeLeases((savedLeases ?? EMPTY_SETTINGS).buckets);
   for (const { id, ttlSeconds } of listLaterEvents(savedLeases?.index ?? 0n, logs, (log) => log.leaseEvents).events) {
     if (ttlSeconds === undefined) leases.delete(id);
     else if (!leases.has(id)) leases.set(id, ttlSeconds);
