@@ -1,4 +1,3 @@
-import { concatBytes } from '../lib/bytes.ts';
 import { FieldReader } from './containers/protobuf.ts';
 
 /** Passes each length-delimited field through `replace`. Returns `message` itself if it is invalid or unchanged. */
@@ -7,7 +6,7 @@ export function replaceProtoFields(
   replace: (field: number, value: Uint8Array) => Uint8Array,
 ): Uint8Array {
   const reader = new FieldReader(message);
-  const pieces: Uint8Array[] = [];
+  const pieces: Piece[] = [];
   let copiedUntilOffset = 0;
   for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     const lengthOffset = reader.offset;
@@ -15,11 +14,13 @@ export function replaceProtoFields(
     if (!(value instanceof Uint8Array) || !reader.isValid) continue;
     const replaced = replace(field, value);
     if (replaced === value) continue;
-    pieces.push(message.subarray(copiedUntilOffset, lengthOffset), encodeVarint(replaced.length), replaced);
+    pieces.push(message.subarray(copiedUntilOffset, lengthOffset));
+    pushVarint(pieces, replaced.length);
+    pieces.push(replaced);
     copiedUntilOffset = reader.offset;
   }
   if (!reader.isValid || pieces.length === 0) return message;
-  return concatBytes([...pieces, message.subarray(copiedUntilOffset)]);
+  return joinPieces([...pieces, message.subarray(copiedUntilOffset)]);
 }
 
 type FieldValue = Uint8Array | bigint;
@@ -29,24 +30,50 @@ export function encodeProtoMessage<Name extends string>(
   fieldNumbers: Readonly<Record<Name, number>>,
   values: { readonly [Each in NoInfer<Name>]?: FieldValue | FieldValue[] | undefined },
 ): Uint8Array {
-  const fields: Uint8Array[] = [];
+  const pieces: Piece[] = [];
   for (const name in fieldNumbers) {
     const value: FieldValue | FieldValue[] = values[name] ?? [];
-    for (const each of Array.isArray(value) ? value : [value]) fields.push(encodeProtoField(fieldNumbers[name], each));
+    for (const each of Array.isArray(value) ? value : [value]) pushField(pieces, fieldNumbers[name], each);
   }
-  return concatBytes(fields);
+  return joinPieces(pieces);
 }
 
 /** Encodes an integer or a length-delimited field. */
 export function encodeProtoField(field: number, value: FieldValue): Uint8Array {
-  return typeof value === 'bigint'
-    ? concatBytes([encodeVarint(field * 8), encodeVarint(value)])
-    : concatBytes([encodeVarint(field * 8 + 2), encodeVarint(value.length), value]);
+  return encodeProtoMessage({ value: field }, { value });
 }
 
-function encodeVarint(value: number | bigint): Uint8Array {
-  const bytes: number[] = [];
-  let rest = BigInt(value);
-  for (; rest > 127n; rest >>= 7n) bytes.push(Number(rest & 127n) + 128);
-  return Uint8Array.from([...bytes, Number(rest)]);
+/** A byte, or several. An array for each tag and length would take most of the time. */
+type Piece = number | Uint8Array;
+
+function pushField(pieces: Piece[], field: number, value: FieldValue): void {
+  const isInteger = typeof value === 'bigint';
+  pushVarint(pieces, field * 8 + (isInteger ? 0 : 2));
+  pushVarint(pieces, isInteger ? value : value.length);
+  if (!isInteger) pieces.push(value);
+}
+
+function pushVarint(pieces: Piece[], value: number | bigint): void {
+  const number = Number(value);
+  if (number < 128) pieces.push(number);
+  else {
+    const isSmall = number < 2 ** 31;
+    pieces.push(128 + (isSmall ? number & 127 : Number(BigInt(value) & 127n)));
+    pushVarint(pieces, isSmall ? number >> 7 : BigInt(value) >> 7n);
+  }
+}
+
+function joinPieces(pieces: readonly Piece[]): Uint8Array {
+  const measure = (piece: Piece) => (typeof piece === 'number' ? 1 : piece.length);
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(
+    pieces.reduce<number>((sum, piece) => sum + measure(piece), 0),
+  );
+  const bytes = new Uint8Array(buffer, byteOffset, length);
+  let offset = 0;
+  for (const piece of pieces) {
+    if (typeof piece === 'number') bytes[offset] = piece;
+    else bytes.set(piece, offset);
+    offset += measure(piece);
+  }
+  return bytes;
 }

@@ -124,7 +124,8 @@ class TreeWriter {
       dataOffset += element.key.length + element.value.length;
     }
     yield page;
-    return { key: elements[0]?.key ?? new Uint8Array(0), pageId };
+    // The key is copied, because a view would keep its whole buffer in memory.
+    return { key: new Uint8Array(elements[0]?.key ?? []), pageId };
   }
 }
 

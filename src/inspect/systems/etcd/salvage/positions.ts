@@ -38,7 +38,8 @@ export function decodePosition(key: Uint8Array): Position | undefined {
 }
 
 export function encodePosition(position: Position): Uint8Array {
-  const key = Buffer.alloc(REVISION_KEY_BYTES, UNDERSCORE);
+  const key = Buffer.allocUnsafe(REVISION_KEY_BYTES);
+  key[8] = UNDERSCORE;
   key.writeBigUInt64BE(position >> 32n, 0);
   key.writeBigUInt64BE(BigInt.asUintN(32, position), 9);
   return key;
