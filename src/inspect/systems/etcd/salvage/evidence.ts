@@ -1,8 +1,9 @@
 // Decides what the remains of etcd's files prove about each key (docs/internals/decisions/0027-salvage.md).
 //
-// A record never changes. etcd appends records, and a compaction removes those that a later one has replaced, and
-// deletions. So any leaf, even a freed one, has every record in its span that still matters, and a record that one leaf
-// spans but lacks has been compacted away. What a freed leaf cannot show is whether its keys were deleted later.
+// Within one history, a record never changes. etcd appends records, and a compaction removes those that a later one
+// has replaced, and deletions. So any leaf, even a freed one, has every record in its span that still matters, and a
+// record that one leaf spans but lacks has been compacted away.
+// What a freed leaf cannot show is whether its keys were deleted later.
 
 import { compareBigInts, countWhile } from '../../../../lib/math.ts';
 import type { BinaryKey } from '../request.ts';
@@ -66,6 +67,8 @@ export interface KeyVerdict {
   readonly doubts: readonly Doubt[];
   /** A lost change from this position on may have been one of this key. */
   readonly exposedFrom: Position;
+  /** Whether an entry of unknown revision deletes it. It is then reported, but left out. */
+  readonly isDeletedInLog?: boolean;
   readonly isInSeveralFiles?: boolean;
   /** Whether a copy of the change looks intact, but differs from `record`. */
   readonly hasWrongCopy?: boolean;
@@ -112,7 +115,7 @@ export function addDoubt(verdict: KeyVerdict, doubt: Doubt): KeyVerdict {
   return verdict.doubts.includes(doubt) ? verdict : { ...verdict, doubts: [...verdict.doubts, doubt].sort() };
 }
 
-export function mergeCopies(evidence: readonly Evidence[]): readonly RecordCopy[] {
+export function mergeCopies(evidence: readonly Pick<Evidence, 'copies'>[]): readonly RecordCopy[] {
   return evidence.flatMap(({ copies }) => copies).sort((a, b) => compareBigInts(a.position, b.position));
 }
 

@@ -1,5 +1,5 @@
 // Uses entries that cannot be replayed exactly. Their revisions are unknown, and a transaction among them may have
-// failed. So they never make a key certain: they supply values that are probably newer, and name keys that are in doubt.
+// failed. So they never make a key certain. Only a request that cannot have failed replaces or deletes a stored value.
 
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { countWhile } from '../../../../lib/math.ts';
@@ -8,8 +8,9 @@ import type { Anchor } from '../../../etcd/history/log-run.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import { KeyStore, type StoreChange, UNKNOWN_VALUE } from '../replay/key-store.ts';
 import { PartialKeyStore } from '../replay/partial-store.ts';
+import type { AuthStore } from '../replay/permissions.ts';
 import { EtcdReplay } from '../replay/replay.ts';
-import { type BinaryKey, decodeEtcdRequest, listSteps } from '../request.ts';
+import { type BinaryKey, decodeEtcdRequest, type EtcdRequest, listSteps } from '../request.ts';
 import { addDoubt, type KeyVerdict, type RecordCopy, type SourceFile, type Verdicts } from './evidence.ts';
 import { getRevision, hasGap, toPosition } from './positions.ts';
 
@@ -18,8 +19,6 @@ interface Write extends Pick<RecordCopy, 'file' | 'offset' | 'bytes' | 'lease'> 
   readonly index: bigint;
   readonly outcome: 'put' | 'delete' | 'unknown';
   readonly valueCrc: number;
-  /** The revision that the request expected the key to have. */
-  readonly expectedRevision?: number | undefined;
 }
 
 /** Notes the checksum of each value before the store shortens it. */
@@ -37,14 +36,18 @@ export class UnplacedWrites {
   readonly #keys = new CrcStore(() => false);
   readonly #replay = new EtcdReplay({ keys: this.#keys });
   readonly #writes = new Map<BinaryKey, Write>();
-  /** The keys of the verdicts by name and lease, so that a deletion need not look at all of them. */
+  /** The last write of each key that cannot have failed, unless the stored value may be from a later entry. */
+  readonly #sureWrites = new Map<BinaryKey, Write>();
+  readonly #permissions: AuthStore | undefined;
+  /** The keys of the verdicts and of sure puts by name and lease, so that a deletion need not look at all of them. */
   readonly #knownKeys = new KeyStore();
   readonly #verdicts: Verdicts;
   readonly #anchors: readonly Anchor[];
   readonly #isLogNewest: boolean;
 
   /** `anchors` are ordered. `isLogNewest` means that no database has applied a later entry than the log has. */
-  constructor(verdicts: Verdicts, anchors: readonly Anchor[], isLogNewest: boolean) {
+  constructor(verdicts: Verdicts, anchors: readonly Anchor[], isLogNewest: boolean, permissions?: AuthStore) {
+    this.#permissions = permissions;
     this.#verdicts = verdicts;
     this.#anchors = anchors;
     this.#isLogNewest = isLogNewest;
@@ -57,13 +60,14 @@ export class UnplacedWrites {
   add({ index, command, offset, foreign }: LogEntry, file: SourceFile): void {
     const request = decodeEtcdRequest(command);
     if (request === undefined) return;
-    const { changes, revokedLease } = this.#replay.apply(request);
+    const { changes, refusal, revokedLease } = this.#replay.apply(request);
     const write = { index, file, offset, bytes: foreign?.recordBytes ?? 0, lease: 0n, valueCrc: 0 };
+    this.#addSureWrites(request, refusal === undefined && this.#cannotFail(request), write);
     const addDeletes = (keys: readonly BinaryKey[]) => {
       if (this.#mayBeLost(index, undefined))
         for (const key of keys) this.#writes.set(key, { ...write, outcome: 'delete' });
     };
-    for (const { key, after, isUnknown, coversKey, revisionBefore: expectedRevision } of changes) {
+    for (const { key, after, isUnknown, coversKey } of changes) {
       if (coversKey !== undefined) {
         for (const step of listSteps(request.operation))
           if (step.type === 'delete' && step.key === key)
@@ -77,7 +81,6 @@ export class UnplacedWrites {
         outcome,
         valueCrc: valueCrc ?? 0,
         lease: after?.lease ?? 0n,
-        expectedRevision,
       });
     }
     if (revokedLease) addDeletes(this.#knownKeys.listLeaseKeys(revokedLease).filter((key) => !this.#writes.has(key)));
@@ -87,29 +90,66 @@ export class UnplacedWrites {
   finish(nextRevision: number): number {
     const { keys } = this.#verdicts;
     let revision = nextRevision;
-    for (const [key, { index, outcome, expectedRevision = Infinity, ...value }] of this.#writes) {
+    const put = (key: BinaryKey, { index: _index, outcome: _outcome, ...value }: Write) => {
       const known = keys.get(key);
-      if (!this.#mayBeLost(index, known)) continue;
-      if (outcome !== 'put') {
-        if (known?.exists) keys.set(key, addDoubt(known, outcome === 'delete' ? 'deleted' : 'outdated'));
-        continue;
-      }
-      const old = known?.exists ? known.record : undefined;
-      const hasFailed = old !== undefined && expectedRevision < getRevision(old.position);
-      if (old?.valueCrc === value.valueCrc || (hasFailed && known?.doubts.length === 0)) continue;
-      const { createRevision = revision, version = 0 } = old ?? {};
+      const { createRevision = revision, version = 0 } = known?.exists ? known.record : {};
       const numbers = { position: toPosition(revision++), createRevision, version: version + 1 };
-      const record = {
+      const record: RecordCopy = {
         ...value,
         ...numbers,
         key,
         isDelete: false,
         quality: 'checksummed',
         stretch: undefined,
-      } as const;
+      };
       keys.set(key, { record, exists: true, doubts: ['unconfirmed'], exposedFrom: known?.exposedFrom ?? 0n });
+    };
+    const apply = (key: BinaryKey, write: Write | undefined, isSure: boolean) => {
+      const known = keys.get(key);
+      if (write === undefined || !this.#mayBeLost(write.index, known)) return;
+      if (!known?.exists || known.isDeletedInLog || known.record.quality === 'unreadable') {
+        if (write.outcome === 'put') put(key, write);
+      } else if (write.outcome === 'delete') keys.set(key, { ...addDoubt(known, 'deleted'), isDeletedInLog: isSure });
+      else if (write.outcome === 'put' && write.valueCrc === known.record.valueCrc) return;
+      else if (isSure) put(key, write);
+      else keys.set(key, addDoubt(known, 'outdated'));
+    };
+    for (const [key, write] of this.#writes) {
+      const sureWrite = this.#sureWrites.get(key);
+      apply(key, sureWrite, true);
+      if (write.index > (sureWrite?.index ?? 0n)) apply(key, write, false);
     }
     return revision;
+  }
+
+  #cannotFail({ header, operation }: EtcdRequest): boolean {
+    if (operation.type === 'other') return false;
+    const isPermitted = this.#permissions?.contents.isEnabled
+      ? this.#permissions.findRefusal(operation, header, this.#knownKeys) === undefined
+      : ['', 'root'].includes(header.user);
+    return (
+      isPermitted &&
+      listSteps(operation).every((step) => {
+        if (step.type === 'transaction') return step.compare.length === 0 && step.failure.length === 0;
+        if (step.type !== 'put') return step.type === 'delete';
+        return !step.keepsValue && !step.keepsLease && (step.lease === 0n || this.#keys.hasLease(step.lease) === true);
+      })
+    );
+  }
+
+  #addSureWrites({ operation }: EtcdRequest, isSure: boolean, write: Omit<Write, 'outcome'>): void {
+    for (const step of listSteps(operation)) {
+      if (step.type === 'delete' && isSure)
+        for (const key of this.#knownKeys.listKeysInRange(step))
+          this.#sureWrites.set(key, { ...write, outcome: 'delete' });
+      if (step.type !== 'put') continue;
+      const { key, lease } = step;
+      const valueCrc = crc32(step.value) | 0;
+      if (isSure) {
+        this.#sureWrites.set(key, { ...write, outcome: 'put', valueCrc, lease });
+        this.#knownKeys.put(key, EMPTY_BYTES, lease, 0);
+      } else if (valueCrc === this.#verdicts.keys.get(key)?.record.valueCrc) this.#sureWrites.delete(key);
+    }
   }
 
   /** Whether an entry can have made a revision that is lost, and that follows what is known about its key. */
