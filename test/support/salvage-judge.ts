@@ -123,7 +123,7 @@ async function compareKeys(truth: Truth, report: SalvageReport, keys: Map<string
 
 /** The report only counts these keys. */
 async function listExposedKeys(inputs: readonly Remains[]): Promise<ReadonlySet<string>> {
-  const values = new ValueReader();
+  using values = new ValueReader();
   const { keys, holes } = await gatherFindings(inputs, { values, onProgress: () => {} });
   return new Set([...keys].filter(([, { exposedFrom }]) => hasGap(holes, exposedFrom)).map(([key]) => key));
 }

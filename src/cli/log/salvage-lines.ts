@@ -69,9 +69,10 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   const mayBeDeleted = doubtfulKeys.filter(
     ({ doubts: each }) => each.includes('deleted') && !each.includes('unreadable'),
   );
+  const exception = mayBeDeleted.every(({ kept }) => kept) ? '' : ', except those that the log deletes unconditionally';
   const dropAdvice = mayBeDeleted.some(({ kept }) => kept)
     ? [
-        'The backup includes the keys that may have been deleted. To leave them out:',
+        `The backup includes the keys that may have been deleted${exception}. To leave them out:`,
         `  raft log salvage ${names.inputs} --doubtful drop --output ${quoteShellArg(names.output.replace(/(\.db)?$/, '-strict$1'))}`,
       ]
     : ['The keys that may have been deleted are left out.'];
@@ -89,7 +90,7 @@ function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: Sal
   const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
   const problemCount = doubtfulKeys.length + lostRanges.length + report.usersWithoutPassword.length;
   const badFileCount = report.contradictedLogs.length + report.detachedLogs.length + report.damagedBackups.length;
-  return hasAllUsers && problemCount + report.replacedLeaseCount + badFileCount === 0;
+  return hasAllUsers && !report.hasV2Keys && problemCount + report.replacedLeaseCount + badFileCount === 0;
 }
 
 function countNoun(count: number, singular: string, plural?: string): string {
@@ -117,6 +118,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
   const places = lostRanges.length > 1 ? ` (${groupDigits(lostRanges.length)} lost ranges)` : '';
   const isOpen = authentication === 'disabled' ? ' Authentication was off then, so the restored cluster is open.' : '';
   return [
+    report.hasV2Keys && 'This cluster has v2 keys. No backup can hold them, so a restore drops them all.',
     ...damagedBackups.map(
       (name) => `The SHA-256 of ${name} is wrong, so any value that only this file has may be damaged.`,
     ),

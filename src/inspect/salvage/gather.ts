@@ -1,14 +1,12 @@
 // Joins the databases, backups and logs of a broken etcd into one verdict about each key.
 
-import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import type { Anchor } from '../etcd/history/log-run.ts';
 import { hasPut, lacksPut, pairCopies } from '../etcd/salvage/logged-copies.ts';
-import { createChangedFileError, throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
-import { LogFile } from '../source/log-file.ts';
+import { DIFFERENCES_IN_A_ROW_MAX } from '../etcd/salvage/own-history.ts';
+import { listMembers, type MemberRemains, readRemains } from '../etcd/salvage/read-remains.ts';
 import type { OnProgress } from '../source/progress.ts';
-import { parseMemberAttributes } from '../systems/etcd/describe-entry.ts';
 import {
   addDoubt,
   type Evidence,
@@ -16,12 +14,11 @@ import {
   judgeKeys,
   listCopiesAt,
   mergeCopies,
-  type SourceFile,
   type Verdicts,
 } from '../systems/etcd/salvage/evidence.ts';
 import { ExactReplay, listCertainRecords, listStarts } from '../systems/etcd/salvage/exact-replay.ts';
 import { getRevision, hasGap, toPosition } from '../systems/etcd/salvage/positions.ts';
-import { type ScannedDatabase, scanDatabase } from '../systems/etcd/salvage/scan-database.ts';
+import type { ScannedDatabase } from '../systems/etcd/salvage/scan-database.ts';
 import {
   EMPTY_SETTINGS,
   findLastSettings,
@@ -31,7 +28,7 @@ import {
 import { UnplacedWrites } from '../systems/etcd/salvage/unplaced-writes.ts';
 import type { ForeignMember } from '../systems/foreign-entry.ts';
 import type { Remains } from './find-remains.ts';
-import { type LogPart, type SurveyedLog, surveyLog, visitPart } from './read-logs.ts';
+import { type LogPart, type SurveyedLog, visitPart } from './read-logs.ts';
 import type { ValueReader } from './value-reader.ts';
 
 export interface Findings extends Verdicts, LastSettings {
@@ -40,6 +37,7 @@ export interface Findings extends Verdicts, LastSettings {
   readonly saved: readonly SavedSettings[];
   readonly members: readonly ForeignMember[];
   readonly isKubernetes: boolean;
+  readonly hasV2Keys: boolean;
   /** The logs that are ignored, because the databases contradict them. */
   readonly contradictedLogs: readonly string[];
   /** The logs that nothing ties to a database or backup. Any number of writes may be missing before them. */
@@ -50,6 +48,9 @@ export interface Findings extends Verdicts, LastSettings {
   readonly uncommitted: readonly NonNullable<SurveyedLog['uncommitted']>[];
 }
 
+/** The index of a state that no log continues. */
+const NO_INDEX = -1n;
+
 interface Tools {
   readonly values: ValueReader;
   readonly onProgress: OnProgress;
@@ -57,56 +58,53 @@ interface Tools {
 
 /** Errors: `usage` for files of different clusters, `damaged` if nothing is left or a file changes. */
 export async function gatherFindings(inputs: readonly Remains[], tools: Tools): Promise<Findings> {
-  const files: ScannedDatabase[] = [];
-  const logs: SurveyedLog[] = [];
-  const logsWithoutDatabase = new Set<LogPart['location']>();
-  for (const { databases, log } of inputs) {
-    const ownRoots = files.length;
-    for (const database of databases) files.push(await scanFile(database, tools.onProgress));
-    const roots = files[ownRoots]?.roots ?? [];
-    const applied = { index: roots[0]?.index ?? 0n, members: listMembers(roots) };
-    if (log === undefined) continue;
-    logs.push(await surveyLog(log, applied, tools.onProgress));
-    if (roots.length === 0) logsWithoutDatabase.add(log);
-  }
+  const members = await readRemains(inputs, tools.onProgress);
+  const files = members.flatMap((member) => member.files);
+  const logs = members.flatMap(({ log }) => log ?? []);
+  const logsWithoutDatabase = new Set(
+    members.filter((each) => !each.files[0]?.roots.length).map(({ log }) => log?.location),
+  );
   throwIfDifferentClusters(files, logs);
   const allParts = logs.flatMap(({ parts }) => parts).sort((a, b) => Number(a.survey.first - b.survey.first));
   const roots = files
-    .flatMap((file) => file.roots)
+    .flatMap((file) =>
+      precedesRestore(file, members) ? file.roots.map((root) => ({ ...root, index: NO_INDEX })) : file.roots,
+    )
     .sort((a, b) => b.scheduledCompaction - a.scheduledCompaction || Number(b.index - a.index));
   const { evidence, replayed, parts } = await replayLogs(allParts, files, roots, tools);
   const verdicts = judgeKeys(evidence, Math.max(1, ...evidence.map(({ lastRevision }) => lastRevision)));
   const contradicted = allParts.filter((part) => !parts.includes(part));
   const stranger = contradicted.find(({ location }) => logsWithoutDatabase.has(location));
   if (stranger !== undefined) throw createOtherHistoryError(stranger.location.path, files.at(-1)?.file.name);
-  const detached = [...logsWithoutDatabase].filter((log) =>
-    isDetached(
-      parts.filter(({ location }) => location === log),
-      files,
-      replayed,
-    ),
-  );
+  const detached = listDetachedLogs(members, parts, replayed);
   // A restore restarts the indexes, so a higher one in a file does not show that the file is newer than such a log.
   const appliedIndex = detached.length > 0 && parts[0]?.survey.first === 1n ? 0n : (roots[0]?.index ?? 0n);
-  const nextRevision = await addUnplacedWrites(verdicts, parts, { evidence, replayed }, appliedIndex, tools);
+  const intactRoots = roots.filter((root) => !hasGap(verdicts.holes, toPosition(root.scheduledCompaction + 1)));
+  const saved = [...roots, ...(parts.some(({ isFromBirth }) => isFromBirth) ? [EMPTY_SETTINGS] : [])];
+  const settings = findLastSettings(
+    saved,
+    parts.map(({ survey }) => survey),
+    [...intactRoots, ...replayed.map(({ to }) => to)].some(({ revision }) => revision >= verdicts.revision),
+  );
+  const nextRevision = await addUnplacedWrites(
+    verdicts,
+    parts,
+    { evidence, replayed, appliedIndex, accounts: settings.accounts },
+    tools,
+  );
   if (verdicts.keys.size === 0)
     throw new RaftError('damaged', 'No etcd keys are left in these files.', {
       suggestions: ['Add the data directories of other members, or a backup: --backup FILE'],
     });
-  const intactRoots = roots.filter((root) => !hasGap(verdicts.holes, toPosition(root.scheduledCompaction + 1)));
-  const saved = [...roots, ...(parts.some(({ isFromBirth }) => isFromBirth) ? [EMPTY_SETTINGS] : [])];
   const nextIndex = parts.map(({ survey }) => survey.last).reduce(maxBigInt, 0n) + 1n;
   return {
     ...verdicts,
-    ...findLastSettings(
-      saved,
-      parts.map(({ survey }) => survey),
-      [...intactRoots, ...replayed.map(({ to }) => to)].some(({ revision }) => revision >= verdicts.revision),
-    ),
+    ...settings,
     nextRevision,
     saved,
     members: logs.find(({ members }) => members.length > 0)?.members ?? listMembers(roots),
     isKubernetes: files.some(({ isKubernetes }) => isKubernetes),
+    hasV2Keys: logs.some(({ hasV2Keys }) => hasV2Keys),
     contradictedLogs: [...new Set(contradicted.map(({ location }) => location.path))],
     detachedLogs: detached.map(({ path }) => path),
     damagedBackups: files.filter(({ file }) => file.hasWrongHash).map(({ file }) => file.name),
@@ -116,25 +114,21 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
   };
 }
 
-async function scanFile(source: SourceFile, onProgress: OnProgress): Promise<ScannedDatabase> {
-  await using file = await LogFile.open(source.path);
-  const before = await file.readSizeAndMtime();
-  const steps = scanDatabase(source, before.bytes);
-  let [step, doneBytes] = [steps.next(), 0];
-  while (step.done !== true) {
-    doneBytes = Math.max(doneBytes, step.value.position);
-    onProgress(doneBytes, before.bytes);
-    // Judging the records needs about as much memory again, and has no checks of its own.
-    throwIfHeapIsFull(2);
-    step = steps.next(await file.read(step.value.position, step.value.length));
-  }
-  if (await file.hasChangedSince(before)) throw createChangedFileError(source.name);
-  return step.value;
-}
-
-function listMembers(roots: readonly SavedSettings[]): readonly ForeignMember[] {
-  const items = roots.find(({ buckets }) => buckets.has('members'))?.buckets.get('members') ?? [];
-  return items.map(({ key, value }) => ({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) }));
+/** Whether a member was restored since a backup: its database has the backup's last revision, but a lower index. */
+function precedesRestore(
+  { isSoundBackup, roots: [saved] }: ScannedDatabase,
+  members: readonly MemberRemains[],
+): boolean {
+  if (!isSoundBackup || saved === undefined) return false;
+  return members.some(({ files, log }) => {
+    const root = files[0]?.roots[0];
+    if (root === undefined || root.index >= saved.index) return false;
+    // A damaged database can have leaves that are newer than its root, but none that are newer than its log.
+    const isLogBehind = log?.hasEnd === true && log.runs.every(({ last }) => last < saved.index);
+    return isLogBehind
+      ? (files[0]?.lastRevision ?? 0) >= saved.revision + Number(!log.isRestored)
+      : root.revision > saved.revision;
+  });
 }
 
 /** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
@@ -154,20 +148,30 @@ function createOtherHistoryError(one: string | undefined, other: string | undefi
   ]);
 }
 
-/** Whether no part of a log was replayed or has made records of `files`. A single pair may be a coincidence. */
-function isDetached(
+/** Lists the logs that have entries after a gap which no database, backup or other log bridges. */
+function listDetachedLogs(
+  members: readonly MemberRemains[],
   parts: readonly LogPart[],
-  files: readonly ScannedDatabase[],
   replayed: readonly Replayed[],
-): boolean {
+): readonly LogPart['location'][] {
+  const files = members.flatMap((member) => member.files);
+  // A single pair may be a coincidence.
   const isTied = ({ survey }: LogPart) =>
     replayed.some(({ to }) => survey.continuesFrom(to.index)) ||
     files.some(({ copies }) => pairCopies(survey, copies).length > 1);
-  return parts.length > 0 && !parts.some(isTied);
+  const appliedIndexes = members.flatMap(({ files: [database], log, isMismatched }) => {
+    const index = database?.roots[0]?.index;
+    if (!index || log === undefined || isMismatched) return [];
+    return log.isRestored && log.hasEnd && log.runs.every(({ last }) => last < index) ? [] : index;
+  });
+  let reach = [...appliedIndexes, ...parts.filter(isTied).map(({ survey }) => survey.last)].reduce(maxBigInt, NO_INDEX);
+  const detached = new Set(members.flatMap(({ log, isMismatched }) => (log && isMismatched ? log.location : [])));
+  for (const { survey, location } of parts) {
+    if (survey.first - 1n <= reach) reach = maxBigInt(reach, survey.last);
+    else detached.add(location);
+  }
+  return [...detached];
 }
-
-/** A flipped bit spoils one record, so only several differences in a row show another history. */
-const DIFFERENCES_IN_A_ROW_MAX = 2;
 
 function isSameCluster(one: ScannedDatabase, other: ScannedDatabase): boolean {
   let [hasMatch, differences] = [false, 0];
@@ -232,12 +236,17 @@ async function replayLogs(
   return { evidence, replayed, parts: allParts.filter(({ location }) => !contradicted.has(location)) };
 }
 
+interface Known extends Pick<LastSettings, 'accounts'> {
+  readonly evidence: readonly Evidence[];
+  readonly replayed: readonly Replayed[];
+  readonly appliedIndex: bigint;
+}
+
 /** Changes `verdicts` by the entries that no exact replay has covered. Returns the next unused revision. */
 async function addUnplacedWrites(
   verdicts: Verdicts,
   parts: readonly LogPart[],
-  { evidence, replayed }: { readonly evidence: readonly Evidence[]; readonly replayed: readonly Replayed[] },
-  appliedIndex: bigint,
+  { evidence, replayed, appliedIndex, accounts }: Known,
   { onProgress }: Tools,
 ): Promise<number> {
   const copies = parts.length === 0 ? [] : mergeCopies(evidence);
@@ -251,7 +260,7 @@ async function addUnplacedWrites(
     const replay = replayed.find(({ from, to }) => from.index <= survey.last && survey.last <= to.index);
     if (survey.last <= doneThrough || replay !== undefined) continue;
     doneThrough = survey.last;
-    const writes = new UnplacedWrites(verdicts, anchors, survey.last >= lastIndex);
+    const writes = new UnplacedWrites(verdicts, anchors, survey.last >= lastIndex, accounts?.permissions);
     await visitPart(part, 0n, onProgress, (entry, file) => writes.add(entry, file));
     nextRevision = writes.finish(nextRevision);
   }

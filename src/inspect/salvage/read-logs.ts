@@ -1,13 +1,20 @@
 // Reads the committed entries of a member's log for a salvage, split at the damage in it.
 
-import { LogRun } from '../etcd/history/log-run.ts';
+import { maxBigInt } from '../../lib/math.ts';
+import { ProtoMessage } from '../../logfmt/containers/protobuf.ts';
+import { V2Request } from '../etcd/format/messages.ts';
+import { addToRuns, type LogRun } from '../etcd/history/log-run.ts';
+import { hasV2Keys } from '../etcd/startup/upgrade-warnings.ts';
 import { throwIfHeapIsFull } from '../source/foreign/bounded-memory.ts';
 import { readForeignBatches } from '../source/foreign/read.ts';
 import { ForeignScan } from '../source/foreign/scan.ts';
+import { createLogFiles } from '../source/foreign/server-files.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { createLogProgress, type OnProgress } from '../source/progress.ts';
+import { decodeNonV3RequestId } from '../systems/etcd/request.ts';
 import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
 import type { ForeignMember, LogEntry } from '../systems/foreign-entry.ts';
+import type { ForeignReader } from '../systems/log-format.ts';
 
 /** Consecutive entries. */
 export interface LogPart {
@@ -19,7 +26,7 @@ export interface LogPart {
 
 export interface SurveyedLog {
   readonly parts: readonly LogPart[];
-  readonly clusterId: unknown;
+  readonly clusterId: string | undefined;
   /** Empty if neither the database nor the log shows all of them. The member that has this log comes first. */
   readonly members: readonly ForeignMember[];
   /** The entries at the end that are left out, because the cluster may never have committed them. */
@@ -32,38 +39,75 @@ interface Applied {
   readonly members: readonly ForeignMember[];
 }
 
-export async function surveyLog(location: LogLocation, applied: Applied, onProgress: OnProgress): Promise<SurveyedLog> {
-  const members = new Map(applied.members.map((member) => [member.id, member]));
-  let knownThrough = members.size === 0 ? 0n : applied.index;
-  let lastIndex = 0n;
+/** All entries of a log, committed or not. */
+export interface WrittenLog {
+  readonly location: LogLocation;
+  readonly reader: ForeignReader;
+  readonly runs: readonly LogRun[];
+  readonly memberChanges: readonly { readonly index: bigint; readonly member: ForeignMember }[];
+  /** Whether no damage follows its last entry. */
+  readonly hasEnd: boolean;
+  readonly isRestored: boolean;
+  /** Whether the log or a snapshot beside it has keys of the v2 API, which no database holds. */
+  readonly hasV2Keys: boolean;
+}
+
+export async function readLog(location: LogLocation, onProgress: OnProgress): Promise<WrittenLog> {
+  let hasEnd = false;
   const scan = new ForeignScan(location, {
-    onEntry: ({ index, command, foreign }) => {
-      lastIndex = index;
-      if (index !== knownThrough + 1n) return;
-      knownThrough = index;
-      const member = command.length < MEMBER_ENTRY_BYTES_MAX ? foreign?.payload.member : undefined;
-      if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
+    onEntry: () => {
+      hasEnd = location.kind === 'directory';
+    },
+    onProblem: ({ fatal }) => {
+      hasEnd &&= !fatal;
     },
   });
   await scan.readAll();
-  const { committedThrough, metadata, startsFromNonEmptyState } = scan.reader;
-  const isSelf = ({ id }: ForeignMember) => id === metadata.member;
-  const current = [...members.values()].filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
-  // An only member commits whatever it has written, although it records that later.
-  const isAlone = current.length === 1 && knownThrough >= lastIndex;
-  const parts: LogPart[] = [];
-  let uncommitted: SurveyedLog['uncommitted'];
+  let usesV2 = await hasV2Keys(createLogFiles(location));
+  const runs: LogRun[] = [];
+  const memberChanges: WrittenLog['memberChanges'][number][] = [];
   await visitEntries(location, onProgress, (entry) => {
-    if (!isAlone && entry.index > committedThrough && entry.index > applied.index) {
-      uncommitted = { path: location.path, first: uncommitted?.first ?? entry.index, last: entry.index };
-      return;
-    }
-    const isFromBirth = entry.index === 1n && startsFromNonEmptyState !== true;
-    if (parts.at(-1)?.survey.last !== entry.index - 1n)
-      parts.push({ location, survey: new LogRun(entry.index), isFromBirth });
-    parts.at(-1)?.survey.add(entry);
+    addToRuns(runs, entry);
+    usesV2 ||= isV2Write(entry);
+    const member = entry.command.length < MEMBER_ENTRY_BYTES_MAX ? entry.foreign?.payload.member : undefined;
+    if (member !== undefined) memberChanges.push({ index: entry.index, member });
   });
-  return { parts, clusterId: metadata.cluster, members: current, uncommitted };
+  const isRestored = runs[0]?.first === 1n && scan.reader.startsFromNonEmptyState === true;
+  return { location, reader: scan.reader, runs, memberChanges, hasEnd, isRestored, hasV2Keys: usesV2 };
+}
+
+/** The keys of clients are below `/1`, and etcd's own below `/0`. */
+function isV2Write({ command }: LogEntry): boolean {
+  const request = decodeNonV3RequestId(command) === 0n ? undefined : ProtoMessage.decode(command);
+  return (
+    request !== undefined &&
+    ['PUT', 'POST'].includes(request.getString(V2Request.method)) &&
+    request.getString(V2Request.path).startsWith('/1/')
+  );
+}
+
+export async function keepCommitted(log: WrittenLog, applied: Applied, onProgress: OnProgress): Promise<SurveyedLog> {
+  const { location, reader } = log;
+  const members = new Map(applied.members.map((member) => [member.id, member]));
+  const knownFrom = members.size === 0 ? 0n : applied.index;
+  const knownThrough = log.runs.find((run) => run.continuesFrom(knownFrom))?.last ?? knownFrom;
+  for (const { index, member } of log.memberChanges)
+    if (knownFrom < index && index <= knownThrough) members.set(member.id, { ...members.get(member.id), ...member });
+  const isSelf = ({ id }: ForeignMember) => id === reader.metadata.member;
+  const current = [...members.values()].filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
+  const last = log.runs.at(-1)?.last ?? 0n;
+  // An only member commits whatever it has written, although it records that later.
+  const isAlone = current.length === 1 && knownThrough >= last;
+  const committed = isAlone ? last : maxBigInt(reader.committedThrough, applied.index);
+  const runs = committed < last ? [] : [...log.runs];
+  let uncommitted: SurveyedLog['uncommitted'];
+  if (committed < last)
+    await visitEntries(location, onProgress, (entry) => {
+      if (entry.index <= committed) addToRuns(runs, entry);
+      else uncommitted ??= { path: location.path, first: entry.index, last };
+    });
+  const parts = runs.map((survey) => ({ location, survey, isFromBirth: survey.first === 1n && !log.isRestored }));
+  return { parts, clusterId: reader.metadata.cluster, members: current, uncommitted };
 }
 
 /** Decoding an entry is slow, and a change of members is short. */

@@ -1,7 +1,7 @@
 // Writes a backup from the remains of a broken etcd, and reports what is doubtful in it.
 
 import { open } from 'node:fs/promises';
-import { concatBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { compareBigInts } from '../../lib/math.ts';
@@ -49,7 +49,7 @@ export interface DoubtfulKey {
 export interface SalvageReport
   extends Pick<
     Findings,
-    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommitted'
+    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommitted' | 'hasV2Keys'
   > {
   /** Keys that nothing up to `revision` can have changed. */
   readonly certainCount: number;
@@ -74,11 +74,12 @@ export interface SalvageReport
 /** Errors: those of `gatherFindings`, and of writing a new file. */
 export async function salvage(inputs: readonly Remains[], options: SalvageOptions): Promise<SalvageReport> {
   const { output, dropsDoubtful, beginPhase = () => () => {} } = options;
-  const values = new ValueReader();
+  using values = new ValueReader();
   const findings = await gatherFindings(inputs, { values, onProgress: beginPhase('Reading') });
   const verdicts = [...findings.keys.values()].filter(({ exists }) => exists);
   verdicts.sort((a, b) => compareBigInts(a.record.position, b.record.position));
-  const isDropped = ({ doubts }: KeyVerdict) => dropsDoubtful && doubts.includes('deleted');
+  const isDropped = ({ doubts, isDeletedInLog }: KeyVerdict) =>
+    isDeletedInLog === true || (dropsDoubtful && doubts.includes('deleted'));
   const unreadable = new Set(verdicts.filter(({ record }) => record.quality === 'unreadable'));
   const chosen = verdicts.filter((verdict) => !unreadable.has(verdict) && !isDropped(verdict));
   const leases = new Map(findings.leases);
@@ -143,6 +144,7 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
     contradictedLogs: findings.contradictedLogs,
     detachedLogs: findings.detachedLogs,
     damagedBackups: findings.damagedBackups,
+    hasV2Keys: findings.hasV2Keys,
     uncommitted: findings.uncommitted,
   } as const;
 }
@@ -177,11 +179,11 @@ async function writeBackup(path: string, buckets: ReadonlyMap<string, Iterable<B
       chunk.push(step.value);
       chunkBytes += step.value.length;
       if (chunkBytes < WRITE_CHUNK_BYTES) continue;
-      yield concatBytes(chunk);
+      yield Buffer.concat(chunk);
       [chunk, chunkBytes] = [[], 0];
     }
     metaPages = step.value;
-    yield concatBytes(chunk);
+    yield Buffer.concat(chunk);
   }
   const finish = async (temporaryPath: string) => {
     const file = await open(temporaryPath, 'r+');

@@ -1,11 +1,14 @@
+import { closeSync, openSync, readSync } from 'node:fs';
 import { crc32 } from '../../logfmt/crc.ts';
-import { createChangedFileError, readRange } from '../source/foreign/bounded-memory.ts';
+import { createChangedFileError } from '../source/foreign/bounded-memory.ts';
+import { createUnreadableLogError } from '../source/read-error.ts';
 import { ETCD_LOG_FORMAT } from '../systems/etcd/format.ts';
 import { decodeEtcdRequest, listSteps, type Put } from '../systems/etcd/request.ts';
 import type { RecordCopy, SourceFile } from '../systems/etcd/salvage/evidence.ts';
 
 /** Reads the values of records from their files. It blocks, because a million awaited reads would take a minute. */
 export class ValueReader {
+  readonly #descriptors = new Map<string, number>();
   /** The last entry that was read. A transaction has the values of several records in a row. */
   #entry: { readonly file: SourceFile; readonly offset: number; readonly puts: readonly Put[] } | undefined;
 
@@ -13,15 +16,31 @@ export class ValueReader {
   readonly readValue = (record: RecordCopy): Uint8Array => {
     const candidates = record.file.isLog
       ? this.#readPuts(record).flatMap(({ key, value }) => (key === record.key ? [value] : []))
-      : [readRange(record.file.path, record.offset, record.bytes)];
+      : [this.#read(record)];
     const value = candidates.find((each) => (crc32(each) | 0) === record.valueCrc);
     if (value === undefined) throw createChangedFileError(record.file.name);
     return value;
   };
 
-  #readPuts({ file, offset, bytes }: RecordCopy): readonly Put[] {
+  [Symbol.dispose](): void {
+    for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
+  }
+
+  #read({ file: { path }, offset, bytes }: RecordCopy): Uint8Array {
+    try {
+      const descriptor = this.#descriptors.get(path) ?? openSync(path, 'r');
+      this.#descriptors.set(path, descriptor);
+      const buffer = Buffer.allocUnsafe(bytes);
+      return new Uint8Array(buffer.buffer, buffer.byteOffset, readSync(descriptor, buffer, 0, bytes, offset));
+    } catch (error) {
+      throw createUnreadableLogError(path, error);
+    }
+  }
+
+  #readPuts(record: RecordCopy): readonly Put[] {
+    const { file, offset } = record;
     if (this.#entry?.file.path === file.path && this.#entry.offset === offset) return this.#entry.puts;
-    const entry = ETCD_LOG_FORMAT.decodeEntry(readRange(file.path, offset, bytes), offset);
+    const entry = ETCD_LOG_FORMAT.decodeEntry(this.#read(record), offset);
     const request = entry && decodeEtcdRequest(entry.command);
     const puts = (request ? listSteps(request.operation) : []).filter((step) => step.type === 'put');
     this.#entry = { file, offset, puts };

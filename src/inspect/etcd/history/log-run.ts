@@ -46,6 +46,12 @@ interface LeaseEvent {
   readonly ttlSeconds: bigint | undefined;
 }
 
+/** Splits a log at its gaps. */
+export function addToRuns(runs: LogRun[], entry: LogEntry): void {
+  if (runs.at(-1)?.last !== entry.index - 1n) runs.push(new LogRun(entry.index));
+  runs.at(-1)?.add(entry);
+}
+
 export class LogRun {
   readonly first: bigint;
   last: bigint;

@@ -19,7 +19,7 @@ export async function listUpgradeWarnings(
   return [...((await hasV2Keys(files)) ? [V2_KEYS_WARNING] : []), ...(learnerCount > 1 ? [learnersWarning] : [])];
 }
 
-async function hasV2Keys(files: ServerFiles): Promise<boolean> {
+export async function hasV2Keys(files: ServerFiles): Promise<boolean> {
   const newest = (await files.list('../snap')).toSorted().findLast((name) => name.endsWith('.snap'));
   if (newest === undefined) return false;
   const text = await files.read(`../snap/${newest}`, function* (length) {

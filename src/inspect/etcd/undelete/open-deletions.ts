@@ -7,13 +7,13 @@ import { readAhead } from '../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ReplayReadOptions, ReplaySource } from '../../replay/log-replay.ts';
 import { hashKey } from '../../report/key-table.ts';
-import { decodeKeyText } from '../../systems/etcd/replay/effects.ts';
-import { findResourcePrefix } from '../../systems/etcd/describe-entry.ts';
 import { runFileParser } from '../../source/foreign/server-files.ts';
+import { findResourcePrefix } from '../../systems/etcd/describe-entry.ts';
 import type { EtcdDatabase, KeyRecord } from '../../systems/etcd/history/records.ts';
 import { decodeRecordAt, describeCompleteness } from '../../systems/etcd/history/revision-log.ts';
 import { findKubernetesWriteTimeMs } from '../../systems/etcd/kubernetes/describe-object.ts';
 import { decodeObjectMetadata } from '../../systems/etcd/kubernetes/find-writer.ts';
+import { decodeKeyText } from '../../systems/etcd/replay/effects.ts';
 import type { BinaryKey } from '../../systems/etcd/request.ts';
 import { type DeletionReader, DeletionTracker, type KeyChange, readDeletions } from '../../undelete/deletions.ts';
 import { isContainerKey, isTransientKey, parseObjectKey } from '../../undelete/object-key.ts';
@@ -80,9 +80,9 @@ function* indexRecords({ firstRevision, readRecords }: EtcdDatabase, isNeeded: K
   const leasedKeys = new Set<BinaryKey>();
   const leaseExpiries = new Set<number>();
   const terminatingContainers = new Set<string>();
-  const lastRevision = yield* readRecords(({ revision, isFirstOfRevision, key: binaryKey, stored, offset, bytes }) => {
+  const lastRevision = yield* readRecords(({ revision, subRevision, key: binaryKey, stored, offset, bytes }) => {
     const key = decodeKeyText(binaryKey);
-    if (isFirstOfRevision && revision > firstRevision) {
+    if (subRevision === 0 && revision > firstRevision) {
       const timeMs = stored && mayShowTime(key) ? findKubernetesWriteTimeMs(stored.value) : undefined;
       if (timeMs !== undefined) timesMsByRevision.set(revision, timeMs);
       if (stored === undefined) leaseExpiries.add(revision);

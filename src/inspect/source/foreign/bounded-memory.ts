@@ -62,7 +62,7 @@ export function createChangedFileError(name: string): RaftError {
 }
 
 /** The read is synchronous, because a replay and a condition use values without waiting. */
-export function readRange(path: string, position: number, length: number): Uint8Array {
+function readRange(path: string, position: number, length: number): Uint8Array {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(path, 'r');

@@ -1,18 +1,18 @@
 // Joins the three sources of an etcd's past: the old revisions in its database, its log, and its backups. It finds the
 // entries after which the exact state is known, so that a replay can start there. A replay never crosses a gap.
 
-import { ASK_FOR_ONE_KEY, type StatePlan, UnknownStateError } from '../../model/history.ts';
-import { formatLogArguments, isRevisionLog, type LogLocation } from '../locate.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import { createUnreadableFileError, DatabaseFile } from '../../etcd/database-file.ts';
-import { type Anchor, LogRun } from '../../etcd/history/log-run.ts';
+import { createUnreadableFileError, type DatabaseFile } from '../../etcd/database-file.ts';
+import { type Anchor, addToRuns, type LogRun } from '../../etcd/history/log-run.ts';
 import { mayHaveWritten } from '../../etcd/history/same-history.ts';
+import { ASK_FOR_ONE_KEY, type StatePlan, UnknownStateError } from '../../model/history.ts';
 import { findAnchors, findFirstCause, findLastAnchor } from '../../systems/etcd/history/alignment.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from '../../systems/etcd/history/survey.ts';
-import { type PastMoment } from '../../systems/etcd/replay/saved-keys.ts';
+import type { PastMoment } from '../../systems/etcd/replay/saved-keys.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
+import { formatLogArguments, isRevisionLog, type LogLocation } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { readForeignBatches } from './read.ts';
 
@@ -234,10 +234,7 @@ export class EtcdPast {
   async #readRuns(): Promise<readonly LogRun[]> {
     const runs: LogRun[] = [];
     for await (const entries of this.#readEntries()) {
-      for (const entry of entries) {
-        if (runs.at(-1)?.last !== entry.index - 1n) runs.push(new LogRun(entry.index));
-        runs.at(-1)?.add(entry);
-      }
+      for (const entry of entries) addToRuns(runs, entry);
     }
     return runs;
   }

@@ -14,7 +14,7 @@ import { type BinaryKey, EMPTY_KEY, toBinaryKey } from '../request.ts';
 
 export interface KeyRecord {
   readonly revision: number;
-  readonly isFirstOfRevision: boolean;
+  readonly subRevision: number;
   readonly key: BinaryKey;
   /** Undefined for a delete. The value is a view of a page. */
   readonly stored: StoredKey | undefined;
@@ -71,11 +71,11 @@ export function decodeRecord(revisionKey: Uint8Array, keyValue: Uint8Array, offs
     else reader.skip();
   }
   const [revision, bytes] = [decodeUint64BE(revisionKey), revisionKey.length + keyValue.length];
-  const isFirstOfRevision = decodeSubRevision(revisionKey) === 0;
+  const subRevision = decodeSubRevision(revisionKey);
   const valueOffset = offset + revisionKey.length + stored.value.byteOffset - keyValue.byteOffset;
   return {
     revision,
-    isFirstOfRevision,
+    subRevision,
     key,
     stored: isTombstone(revisionKey) ? undefined : stored,
     offset,

@@ -3,7 +3,7 @@
 import { crc32 } from '../../../../logfmt/crc.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import { type BinaryKey, toKeyBytes } from '../request.ts';
-import { type EtcdDatabase, type KeyRecord } from './records.ts';
+import type { EtcdDatabase, KeyRecord } from './records.ts';
 
 /** A change, reduced to what identifies the entry that made it. */
 export type RevisionTrace =
@@ -29,9 +29,9 @@ export function* surveyDatabase(database: EtcdDatabase, needsFingerprints: boole
   const fingerprints: number[] = [];
   const leasedKeys = new Set<BinaryKey>();
   const lastRevision = yield* database.readRecords((record) => {
-    const { revision, isFirstOfRevision, key, stored } = record;
-    if (isFirstOfRevision && needsFingerprints) fingerprints.push(revision, hashPut(key, stored?.value));
-    if (isFirstOfRevision && revision > firstRevision) traces.push(toTrace(record, leasedKeys.has(key)));
+    const { revision, subRevision, key, stored } = record;
+    if (subRevision === 0 && needsFingerprints) fingerprints.push(revision, hashPut(key, stored?.value));
+    if (subRevision === 0 && revision > firstRevision) traces.push(toTrace(record, leasedKeys.has(key)));
     if (traces.length === 2 * TRACES_MIN) traces.splice(0, TRACES_MIN);
     if (stored?.lease) leasedKeys.add(key);
     else leasedKeys.delete(key);

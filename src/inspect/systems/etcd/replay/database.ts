@@ -231,9 +231,8 @@ function findSettingProblem(bucket: string, { value }: BoltItem): string | undef
   return isValid ? undefined : `a value in the bucket ${bucket} cannot be decoded`;
 }
 
-/** Whether the file is a backup that has not changed since it was saved. */
-export function* hasBackupHash(fileBytes: number): ReadSteps<boolean> {
-  return fileBytes % SECTOR_BYTES === SHA256_BYTES && (yield* hasValidHash(fileBytes - SHA256_BYTES));
+export function hasBackupSize(fileBytes: number): boolean {
+  return fileBytes % SECTOR_BYTES === SHA256_BYTES;
 }
 
 function* hasValidHash(databaseBytes: number): ReadSteps<boolean> {

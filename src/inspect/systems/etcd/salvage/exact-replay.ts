@@ -5,6 +5,7 @@ import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
 import type { Anchor, LogRun } from '../../../etcd/history/log-run.ts';
 import { mayHaveMade } from '../../../etcd/salvage/logged-copies.ts';
+import { DIFFERENCES_IN_A_ROW_MAX } from '../../../etcd/salvage/own-history.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import { KeyStore, type StoreChange } from '../replay/key-store.ts';
 import type { EtcdReplay } from '../replay/replay.ts';
@@ -23,14 +24,11 @@ import { findGaps, getRevision, toPosition } from './positions.ts';
 import type { ScannedDatabase } from './scan-database.ts';
 import { createReplayAt, type SavedSettings } from './settings.ts';
 
-/** A flipped bit spoils one record. So many in a row mean that the log has another history. */
-const MISMATCHES_IN_A_ROW_MAX = 2;
-
 /** Lists the moments from which `log` may be replayed, oldest first. `anchors` are those of `log`. */
 export function listStarts(log: LogRun, anchors: readonly Anchor[], files: readonly ScannedDatabase[]): Anchor[] {
   const starts = files.flatMap((file) => {
     const [root] = file.roots;
-    if (file.hasValidHash && root !== undefined && mayHaveMade(log, root.index, file.copies))
+    if (file.isSoundBackup && root !== undefined && mayHaveMade(log, root.index, file.copies))
       return { index: root.index, revision: file.lastRevision };
     const [hole] = findGaps(
       files.flatMap((each) => (each.compactedThrough > file.compactedThrough ? [] : each.stretches)),
@@ -117,7 +115,7 @@ export class ExactReplay {
 
   apply(entry: LogEntry, file: SourceFile): void {
     const request = decodeEtcdRequest(entry.command);
-    if (request === undefined || this.#mismatchesInARow > MISMATCHES_IN_A_ROW_MAX) return;
+    if (request === undefined || this.#mismatchesInARow > DIFFERENCES_IN_A_ROW_MAX) return;
     const { changes } = this.#replay.apply(request);
     for (const [number, { key, after }] of changes.entries()) {
       const valueCrc = after === undefined ? 0 : this.#keys.newCrcs.get(key);
@@ -145,7 +143,7 @@ export class ExactReplay {
 
   /** Returns undefined if the surviving records contradict the replay. */
   finish(): Evidence | undefined {
-    if (this.#mismatchesInARow > (this.#hasMatch ? MISMATCHES_IN_A_ROW_MAX : 0)) return undefined;
+    if (this.#mismatchesInARow > (this.#hasMatch ? DIFFERENCES_IN_A_ROW_MAX : 0)) return undefined;
     const lastRevision = this.#keys.revision;
     this.#stretch.end = toPosition(lastRevision + 1);
     return { copies: this.#copies, stretches: [this.#stretch], compactedThrough: 0, lastRevision };

@@ -4,13 +4,13 @@ import { EMPTY_BYTES, startsWith } from '../../../../lib/bytes.ts';
 import { type BoltItem, PAGE_HEADER_BYTES } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { FoundPage } from '../../../../logfmt/containers/bbolt-scan.ts';
 import { crc32 } from '../../../../logfmt/crc.ts';
-import { decodeRecord } from '../history/records.ts';
+import { decodeRecord, type KeyRecord } from '../history/records.ts';
 import { isDamagedObject } from '../kubernetes/check-object.ts';
 import { PROTOBUF_PREFIX } from '../kubernetes/decode-object.ts';
-import { decodeKeyVersion } from '../replay/revisions.ts';
+import { decodeKeyVersion, REVISION_KEY_BYTES } from '../replay/revisions.ts';
 import { type BinaryKey, EMPTY_KEY } from '../request.ts';
 import type { RecordCopy, SourceFile, Stretch } from './evidence.ts';
-import { decodePosition, getRevision, isAdjacent, type Position } from './positions.ts';
+import { decodePosition, getRevision, isAdjacent, type Position, type Span } from './positions.ts';
 
 const SECTOR_BYTES = 512;
 
@@ -21,30 +21,32 @@ export interface KeyLeaf {
   /** The positions of the first and the last record; undefined if that record is damaged, or there is none. */
   readonly first: Position | undefined;
   readonly last: Position | undefined;
-  readonly stretches: readonly Stretch[];
+  readonly stretches: Stretch[];
+  readonly copies: readonly RecordCopy[];
   readonly isEmpty: boolean;
+  /** The last revision that is missing between two of its records. Only a compaction leaves such a gap. */
+  readonly compactedThrough: number;
+  /** The revisions that a restore has skipped, as far as this leaf shows them. */
+  readonly bump: Span | undefined;
 }
 
-export class LeafCollector {
-  readonly copies: RecordCopy[] = [];
-  readonly stretches: Stretch[] = [];
-  /** The last revision that is missing between two records of a leaf. Only a compaction leaves such a gap. */
-  compactedThrough = 0;
+export class LeafDecoder {
   /** Other programs use keys below `/registry/` too, and their values are no objects. */
   isKubernetes = false;
   readonly #file: SourceFile;
-  readonly #hasValidHash: boolean;
   /** One string for all records of a key. */
   readonly #keys = new Map<BinaryKey, BinaryKey>();
 
-  constructor(file: SourceFile, hasValidHash: boolean) {
+  constructor(file: SourceFile) {
     this.#file = file;
-    this.#hasValidHash = hasValidHash;
   }
 
   /** `pageOffset` is where `page.bytes` begin in the file. Returns undefined for a leaf of another bucket. */
-  addLeaf(items: readonly BoltItem[], page: PageBytes, pageOffset: number): KeyLeaf | undefined {
+  decode(items: readonly BoltItem[], page: PageBytes, pageOffset: number): KeyLeaf | undefined {
     const stretches: Stretch[] = [];
+    const copies: RecordCopy[] = [];
+    let compactedThrough = 0;
+    let bump: Span | undefined;
     let first: Position | undefined;
     let last: Position | undefined;
     for (const [i, item] of items.entries()) {
@@ -56,8 +58,8 @@ export class LeafCollector {
         last = undefined;
         continue;
       }
-      if (last !== undefined && !isAdjacent(last, position))
-        this.compactedThrough = Math.max(this.compactedThrough, getRevision(position - 1n));
+      if (last !== undefined && !isAdjacent(last, position)) compactedThrough = getRevision(position - 1n);
+      if (record.key === EMPTY_KEY) bump = { start: last === undefined ? position : last + 1n, end: position };
       if (last === undefined) stretches.push({ start: position, end: position, uniqueThrough: 0, liveThrough: 0 });
       const stretch = stretches.at(-1) as Stretch;
       stretch.end = position + 1n;
@@ -65,7 +67,7 @@ export class LeafCollector {
       if (i === 0) first = position;
       if (record.key === EMPTY_KEY) continue;
       const { value = EMPTY_BYTES, createRevision = 0, version = 0, lease = 0n } = record.stored ?? {};
-      this.copies.push({
+      copies.push({
         position,
         key: this.#intern(record.key),
         isDelete: record.stored === undefined,
@@ -80,9 +82,10 @@ export class LeafCollector {
         stretch,
       });
     }
-    this.stretches.push(...stretches);
     const isEmpty = items.length === 0;
-    return stretches.length > 0 || isEmpty ? { first, last, stretches: [...stretches], isEmpty } : undefined;
+    return stretches.length > 0 || isEmpty
+      ? { first, last, stretches: [...stretches], copies: [...copies], isEmpty, compactedThrough, bump }
+      : undefined;
   }
 
   #intern(key: BinaryKey): BinaryKey {
@@ -92,13 +95,12 @@ export class LeafCollector {
 
   /** A deletion ends with its key, so damage to its end would make it the deletion of another key. */
   #mayHaveWrongKey({ value }: BoltItem, { bytes }: PageBytes, place: RecordPlace): boolean {
-    return !this.#hasValidHash && (isFollowedByForeignBytes(bytes, place) || mayBeZeroed(value, bytes, place));
+    return isFollowedByForeignBytes(bytes, place) || mayBeZeroed(value, bytes, place);
   }
 
   #rateValue(key: BinaryKey, value: Uint8Array, page: PageBytes, place: RecordPlace): RecordCopy['quality'] {
     this.isKubernetes ||= startsWith(value, PROTOBUF_PREFIX);
     if (place.end > page.intactBytes) return 'unreadable';
-    if (this.#hasValidHash) return 'checksummed';
     if (isFollowedByForeignBytes(page.bytes, place)) return 'suspect';
     if (value.length === 0 || !mayBeZeroed(value, page.bytes, place)) return 'plain';
     const isDamaged = this.isKubernetes ? isDamagedObject(key, value) : undefined;
@@ -120,12 +122,15 @@ interface RecordPlace {
 function decodeValidRecord({ key, value }: BoltItem) {
   if (decodeKeyVersion(value) === undefined) return undefined;
   const record = decodeRecord(key, value, 0);
-  const { stored, revision } = record;
-  // `etcdutl snapshot restore --bump-revision` adds a record without a key.
-  if (record.key === EMPTY_KEY) return value.length === 0 && stored !== undefined ? record : undefined;
-  if (stored === undefined) return record;
-  const hasValidNumbers = stored.modRevision === revision && stored.createRevision <= revision && stored.version > 0;
-  return hasValidNumbers ? record : undefined;
+  return isValidRecord(record) ? record : undefined;
+}
+
+export function isValidRecord({ key, stored, revision, bytes }: KeyRecord): boolean {
+  // `etcdutl snapshot restore --bump-revision` adds an empty record.
+  if (key === EMPTY_KEY) return bytes === REVISION_KEY_BYTES;
+  return (
+    stored === undefined || (stored.modRevision === revision && stored.createRevision <= revision && stored.version > 0)
+  );
 }
 
 /** A lost write leaves old bytes in a page. If they follow a value, they may have begun inside it. */

@@ -48,30 +48,32 @@ const ITEM_CHECKS = {
 
 export type BucketName = keyof typeof ITEM_CHECKS;
 
-interface FileShape {
-  readonly pageSize: number;
-  readonly fileBytes: number;
+export const BUCKET_NAMES = Object.keys(ITEM_CHECKS) as readonly BucketName[];
+
+interface FileShape extends PageLayout {
   /** The root that the meta pages name. */
   readonly committedRootId: number | undefined;
 }
 
-/** Returns the newest roots first. */
-export function* readNewestRoots(pageIds: readonly number[], shape: FileShape): ReadSteps<readonly Root[]> {
-  const { pageSize, fileBytes, committedRootId } = shape;
-  const meta = { pageSize, pageCount: Math.ceil(fileBytes / pageSize) };
+/** Returns the newest roots first, with only the bucket `meta`. */
+export function* listRoots(pageIds: readonly number[], shape: FileShape): ReadSteps<readonly Root[]> {
+  const { committedRootId } = shape;
   const candidates: Root[] = [];
-  for (const pageId of pageIds) candidates.push(...(yield* readRoot(pageId, meta, ['meta'])));
-  candidates.sort(
+  for (const pageId of pageIds) candidates.push(...(yield* readRoot(pageId, shape, ['meta'])));
+  return candidates.sort(
     (a, b) =>
       b.scheduledCompaction - a.scheduledCompaction ||
       Number(b.index - a.index) ||
       b.finishedCompaction - a.finishedCompaction ||
       Number(b.pageId === committedRootId) - Number(a.pageId === committedRootId),
   );
-  const chosen = candidates.filter(({ pageId }, i) => i < ROOTS_MAX || pageId === committedRootId);
+}
+
+/** Reads all small buckets of the newest `candidates`, and of the committed one. */
+export function* readNewestRoots(candidates: readonly Root[], shape: FileShape): ReadSteps<readonly Root[]> {
+  const chosen = candidates.filter(({ pageId }, i) => i < ROOTS_MAX || pageId === shape.committedRootId);
   const roots: Root[] = [];
-  for (const { pageId } of chosen)
-    roots.push(...(yield* readRoot(pageId, meta, Object.keys(ITEM_CHECKS) as BucketName[])));
+  for (const { pageId } of chosen) roots.push(...(yield* readRoot(pageId, shape, BUCKET_NAMES)));
   return roots;
 }
 
