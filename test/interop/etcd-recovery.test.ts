@@ -55,10 +55,7 @@ describe('raft log verify', () => {
     const { state, header } = await fill(etcd);
     await stopAndDamage(etcd);
 
-    const { stdout } = await raft(VERIFY, { cwd: etcd.cwd });
-    const blocks = [/salvage what is left/, /Then restore that file/].map((heading) => findCommands(stdout, heading));
-    const env = { NODE: process.execPath, RAFT: join(import.meta.dirname, '../../bin/run.js') };
-    await runScript(`raft() { "$NODE" "$RAFT" "$@"; }\n${blocks.join('')}`, { cwd: etcd.cwd, env });
+    await salvageAndRestore(VERIFY, etcd);
     await etcd.start();
     await expectFenced(etcd, header);
     await expectRecovered(etcd, state);
@@ -173,12 +170,34 @@ describe('raft log diff --alone, after quorum is lost', () => {
 });
 
 describe('a member with --wal-dir', () => {
+  const WAL_FLAG = ['--wal-dir', 'fast disk'];
+
   async function startWithWalDirectory(context: TestContext) {
     const etcd = await createEtcd(context);
     etcd.settings.ETCD_WAL_DIR = 'fast disk';
     await etcd.start();
     return { etcd, ...(await fill(etcd)) };
   }
+
+  it('is salvaged with that log, and restored', async (context) => {
+    const { etcd, state, header } = await startWithWalDirectory(context);
+    await stopAndDamage(etcd);
+
+    await salvageAndRestore([...VERIFY, ...WAL_FLAG], etcd);
+    await etcd.start();
+    await expectFenced(etcd, header);
+    await expectRecovered(etcd, state);
+  });
+
+  it('forces a new cluster from that log', async (context) => {
+    const { etcd, state, header } = await startWithWalDirectory(context);
+    await loseQuorum(etcd);
+
+    const commands = await readAdvice(['log', 'diff', '--alone', 'data', ...WAL_FLAG], /:$/, etcd);
+    await etcd.start(`unset ETCD_WAL_DIR\n${commands}`);
+    expect((await readHeader(etcd)).cluster_id).toBe(header.cluster_id);
+    await expectRecovered(etcd, state);
+  });
 
   it('is restored only once its log is named, and does not apply that log again', async (context) => {
     const { etcd, state, header } = await startWithWalDirectory(context);
@@ -228,6 +247,13 @@ function runWithEndpoint(commands: string, { cwd, url }: Etcd): Promise<string> 
 /** The commands ask for this variable if `raft` has not found the log. */
 function runWithWalDirectory(commands: string, etcd: Etcd): Promise<string> {
   return runScript(commands, { cwd: etcd.cwd, env: { WAL_DIR: etcd.settings.ETCD_WAL_DIR ?? etcd.getPath('wal') } });
+}
+
+async function salvageAndRestore(args: readonly string[], etcd: Etcd): Promise<void> {
+  const { stdout } = await raft(args, { cwd: etcd.cwd });
+  const blocks = [/salvage what is left/, /Then restore that file/].map((heading) => findCommands(stdout, heading));
+  const env = { NODE: process.execPath, RAFT: join(import.meta.dirname, '../../bin/run.js') };
+  await runScript(`raft() { "$NODE" "$RAFT" "$@"; }\n${blocks.join('')}`, { cwd: etcd.cwd, env });
 }
 
 async function stopAndDamage(etcd: Etcd, signal?: NodeJS.Signals): Promise<void> {

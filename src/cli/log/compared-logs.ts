@@ -11,9 +11,10 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { chooseLogs, listLogs } from './choose-log.ts';
 import { findLocalCluster, type ResolvedLog, resolveLogPath } from './find-log.ts';
+import type { WalDirFlag } from './wal-dir-flag.ts';
 
 interface DiffRequest {
-  readonly flags: { readonly alone: boolean; readonly dir?: string | undefined };
+  readonly flags: WalDirFlag & { readonly alone: boolean; readonly dir?: string | undefined };
   readonly note: Note;
   requireLog(name: string): Promise<ResolvedLog>;
 }
@@ -29,6 +30,7 @@ interface FoundLogs {
 export interface ComparedLogs extends FoundLogs {
   /** The argument of `--alone`. */
   readonly onlyName: string | undefined;
+  readonly walDirectory: string | undefined;
 }
 
 /** Errors: `usage`, `configuration`, and those of `requireLog`. */
@@ -46,7 +48,7 @@ export async function openComparedLogs(
   const locations = found.logs.map(({ location }) => location);
   await throwIfDifferentPrograms(locations);
   await throwIfDifferentClusters(locations);
-  return { ...found, onlyName };
+  return { ...found, onlyName, walDirectory: request.flags['wal-dir'] };
 }
 
 async function listNames(

@@ -4,8 +4,12 @@ import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** `onlyLog` is the argument of `--alone`. */
-export function renderRecovery(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
-  return [...(choice.warnings ?? []), ...renderRepairs(choice), ...renderAdvice(choice, onlyLog)];
+export function renderRecovery(
+  choice: RecoveryChoice,
+  onlyLog: string | undefined,
+  walDirectory?: string,
+): readonly string[] {
+  return [...(choice.warnings ?? []), ...renderRepairs(choice), ...renderAdvice(choice, onlyLog, walDirectory)];
 }
 
 /** Repairs come before a recovery, because they can restore the quorum without dropping a member or an entry. */
@@ -17,9 +21,10 @@ function renderRepairs({ repairs = [] }: RecoveryChoice): readonly string[] {
   ];
 }
 
-function renderAdvice(choice: RecoveryChoice, onlyLog: string | undefined): readonly string[] {
+function renderAdvice(choice: RecoveryChoice, onlyLog: string | undefined, walDirectory?: string): readonly string[] {
   const { damagedServers } = choice;
-  const suggestVerify = (log: string) => `  raft log verify ${quoteShellArg(log)}`;
+  const walFlag = walDirectory === undefined ? '' : ` --wal-dir ${quoteShellArg(walDirectory)}`;
+  const suggestVerify = (log: string) => `  raft log verify ${quoteShellArg(log)}${walFlag}`;
   const steps = renderSteps(choice, onlyLog !== undefined);
   const verifyCommands = damagedServers.map(suggestVerify);
   if (steps.length === 0 && onlyLog !== undefined)

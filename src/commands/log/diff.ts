@@ -103,9 +103,9 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   }
 
   async #printSummary(compared: ComparedLogs, summary: DiffSummary, recoveryChoice: RecoveryChoice): Promise<void> {
-    const { logs, namesWithoutLog, failure, onlyName } = compared;
+    const { logs, namesWithoutLog, failure, onlyName, walDirectory } = compared;
     const isAlone = onlyName !== undefined;
-    const nextSteps = renderRecovery(recoveryChoice, onlyName);
+    const nextSteps = renderRecovery(recoveryChoice, onlyName, walDirectory);
     if (failure !== undefined && nextSteps.length === 0) throw failure;
     const suggestions = isAlone ? [ALONE_WARNING, ...nextSteps] : nextSteps;
     if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions });

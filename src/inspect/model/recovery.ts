@@ -13,6 +13,8 @@ export type PlanRecovery = (
 /** A server with a log, after its files were checked and its log was compared with the others. */
 export interface Candidate extends RecoveryDiagnosis {
   readonly name: string;
+  /** The quoted arguments that name it in a suggested command. */
+  readonly logArguments: string;
   readonly memberId: string | undefined;
   /** The last entry in its log or saved state. */
   readonly lastPosition: Position | undefined;

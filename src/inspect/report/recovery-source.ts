@@ -5,6 +5,7 @@ import { maxBigInt } from '../../lib/math.ts';
 import type { Candidate, PlanRecovery, RecoveryChoice } from '../model/recovery.ts';
 import { createLogSource } from '../source/create-source.ts';
 import { findMissingLogCase } from '../source/foreign/detect-log.ts';
+import { formatLogArguments } from '../source/locate.ts';
 import type { NamedLog } from '../source/log-cursor.ts';
 import type { ServerExamination } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
@@ -58,6 +59,7 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   return {
     ...log.outcome,
     name: log.name,
+    logArguments: formatLogArguments({ ...log.location, path: log.name }),
     memberId: log.outcome?.summary?.metadata.member,
     lastPosition,
     commitIndex,

@@ -140,7 +140,7 @@ function describeLoss(keptIndex: bigint, all: readonly Candidate[]): Pick<Recove
   if (newest?.lastPosition === undefined || newest.lastPosition.index <= keptIndex) return { notes };
   const firstSteps = [
     `Entries after ${keptIndex} may have been acknowledged, but the recovery below drops them. List them first, so that you can write them again:`,
-    `  raft log inspect ${quoteShellArg(newest.name)} --from ${keptIndex + 1n}`,
+    `  raft log inspect ${newest.logArguments} --from ${keptIndex + 1n}`,
   ];
   return { notes, firstSteps };
 }
