@@ -7,7 +7,7 @@ import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { toSlashPath } from '../../../../src/lib/sys/platform/files.ts';
-import { WalWriter } from '../../../support/etcd-wal.ts';
+import { field, WalWriter } from '../../../support/etcd-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
@@ -123,7 +123,8 @@ describe('a member of etcd', () => {
       code: 'damaged',
       suggestions: expect.arrayContaining([
         expect.stringMatching(/ member remove "\$\{MEMBER_ID:\?/),
-        `  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old &&`,
+        expect.stringMatching(/^If etcd runs with --wal-dir/),
+        expect.stringContaining(`  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old &&`),
         expect.stringContaining(`snapshot restore ${dir.slashPath}/member/snap/db --skip-hash-check`),
       ]),
     });
@@ -234,13 +235,14 @@ describe('a log of etcd without its state', () => {
     rmSync(join(dir.path, requirePresent(names[1], 'a name')));
     expect((await verdictOn(dir.path)).failure).toBe(
       'etcd would not start, because log files between 0000000000000000-0000000000000000.wal and ' +
-        '0000000000000002-0000000000000004.wal are missing: "wal: crc mismatch"',
+        '0000000000000002-0000000000000004.wal are missing.',
     );
   });
 
   it('can begin after entry 1 only behind a snapshot', async () => {
     await using dir = await TempDir.make();
-    const log = new WalWriter().begin().snapshot(0, 0).snapshot(84, 1).put(85, 1).state(1, 85).file();
+    const setVersion = field(1300, field(1, Buffer.from('3.5.0')));
+    const log = new WalWriter().begin().snapshot(0, 0).snapshot(84, 1).entry(85, 1, setVersion).state(1, 85).file();
     const verdictOnFile = async (name: string) => {
       await dir.write(`wal/${name}`, log);
       const { failure } = await verdictOn(dir.path);

@@ -7,6 +7,7 @@ import { createServerFiles } from '../../../../src/inspect/source/foreign/server
 import { openMember } from '../../../../src/inspect/etcd/member.ts';
 import { listUpgradeWarnings } from '../../../../src/inspect/etcd/startup/upgrade-warnings.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
+import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
