@@ -123,7 +123,7 @@ describe('a member with intact files', () => {
   it('frees space through itself, because the other members may be lost', async () => {
     await using dir = await TempDir.make();
     const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
-    for (let index = 1; index <= 61; index++) writer.put(index, 1);
+    for (let index = 1; index <= 61; index++) writer.entry(index, 1, new Uint8Array());
     await dir.write(WAL, writer.entry(62, 1, alarm(1n, 1n)).state(1, 62).file());
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
     expect((await verify(dir.path)).advice.join('\n')).toContain('--endpoints=http://127.0.0.1:43010 snapshot save');
@@ -133,7 +133,7 @@ describe('a member with intact files', () => {
     await using dir = await TempDir.make();
     unpackFixture('etcd/learner.tar.br', dir.path);
     const writer = new WalWriter().begin(0x8916f64f10c9b572n).snapshot(0, 0);
-    for (let index = 1; index <= 8; index++) writer.put(index, 1);
+    for (let index = 1; index <= 8; index++) writer.entry(index, 1, new Uint8Array());
     await dir.write(WAL, writer.entry(9, 1, alarm(1n, 1n)).state(1, 9).file());
     const advice = (await verify(dir.path)).advice.join('\n');
     expect(advice).toContain('--endpoints=http://localhost:2379 compact');
@@ -153,7 +153,7 @@ describe('a member with intact files', () => {
   it('keeps what its database has applied beyond the commit index', async () => {
     await using dir = await TempDir.make();
     const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
-    for (let index = 1; index <= 61; index++) writer.put(index, 1);
+    for (let index = 1; index <= 61; index++) writer.entry(index, 1, new Uint8Array());
     await dir.write(WAL, writer.state(1, 60).file());
     await dir.write('member/snap/db', readFileSync(join(FIXTURES, 'kubernetes/member/snap/db')));
     expect((await verify(dir.path)).asOnlyMember?.appliedIndex).toBe(61n);
@@ -176,7 +176,7 @@ it('etcd starts with a page twice in the free list, and fails later', async () =
   await using dir = await TempDir.make();
   const database = readFileSync(join(FIXTURES, 'freed-twice.db'));
   const writer = new WalWriter().begin(0x9b472c7096ce5b18n).snapshot(0, 0);
-  for (let index = 1; index <= 200; index++) writer.put(index, 1);
+  for (let index = 1; index <= 200; index++) writer.entry(index, 1, new Uint8Array());
   await dir.write(WAL, writer.state(1, 200).file());
   await dir.write('member/snap/db', database);
   const { ok, failure } = await verify(dir.path);
