@@ -1,6 +1,7 @@
 // Collects what the suggested commands need to know about an etcd member, and formats the parts that they share.
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../../lib/text/quote.ts';
+import { formatLogArguments } from '../../../source/locate.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../log-format.ts';
 import { findInstallationOfFiles, type MountedInstallation } from '../installation.ts';
@@ -38,7 +39,7 @@ export interface AdviceContext {
   /** Unused paths in the data directory: one to keep the member's present files, and one to restore into. */
   readonly oldDirectory: string;
   readonly newDirectory: string;
-  /** The quoted paths to salvage: `dataDirectory` or a copy outside one, and the log if it is on another disk. */
+  /** What to salvage: `logArguments`, unless the log and the database are a copy outside one. */
   readonly salvageSource: string;
   /** The quoted path of the examined database, if it lies outside a data directory. A restore must read this file. */
   readonly databaseCopy?: string | undefined;
@@ -72,7 +73,7 @@ export async function collectAdviceContext(
   // A database without a log, or a log on its own, is also what a healthy member with `--wal-dir` looks like.
   const mayHaveWalDirectory = log === undefined || (path === undefined && !isCopy);
   const walDirectory = files.walDirectory && quoteShellArg(files.walDirectory);
-  const quotedCopy = quoteShellArg(log && walDirectory ? log.location.path : files.directory);
+  const quotedCopy = log && walDirectory ? formatLogArguments(log.location) : quoteShellArg(files.directory);
   const logArguments = walDirectory === undefined ? dataDirectory : `${dataDirectory} --wal-dir ${walDirectory}`;
   return {
     installation: await findInstallationOfFiles(files),
@@ -87,7 +88,7 @@ export async function collectAdviceContext(
     logArguments,
     oldDirectory: `${dataDirectory}/${findUnusedName('member.old', takenNames)}`,
     newDirectory: `${dataDirectory}/${findUnusedName('new', takenNames)}`,
-    salvageSource: [isCopy ? quotedCopy : dataDirectory, ...(walDirectory ? [walDirectory] : [])].join(' '),
+    salvageSource: isCopy ? quotedCopy : logArguments,
     databaseCopy: isCopy ? quoteShellArg(`${files.absoluteDirectory.replace(/\/[^/]*$/, '')}/snap/db`) : undefined,
   };
 }
