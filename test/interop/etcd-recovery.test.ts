@@ -1,6 +1,6 @@
 // Breaks a real etcd, pastes the commands that `raft` prints into a shell, and checks what etcd then serves.
 
-import { copyFileSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { parse, stringify } from 'yaml';
@@ -187,6 +187,19 @@ describe('a member with --wal-dir', () => {
     await etcd.start();
     await expectFenced(etcd, header);
     await expectRecovered(etcd, state);
+  });
+
+  it('is replaced without its old log', async (context) => {
+    const [broken, ...others] = await startEtcdCluster(context);
+    const { state } = await fill(broken);
+    await stopAndDamage(broken);
+    broken.settings.ETCD_WAL_DIR = 'fast disk';
+    renameSync(broken.getPath('wal'), join(broken.cwd, 'fast disk'));
+
+    const output = await runScript(await readAdvice([...VERIFY, ...WAL_FLAG], /Replace this one/, broken), broken);
+    for (const member of others) await readHeader(member);
+    await broken.start(`export ${output.match(/^ETCD_\w+=.*/gm)?.join(' ')}; etcd --data-dir data`);
+    await expectRecovered(broken, state);
   });
 
   it('forces a new cluster from that log', async (context) => {
