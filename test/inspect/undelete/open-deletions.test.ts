@@ -1,10 +1,10 @@
-import { locateRevisions } from '../../../src/inspect/systems/etcd/format.ts';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { openMember } from '../../../src/inspect/etcd/member.ts';
 import { openDeletions } from '../../../src/inspect/etcd/undelete/open-deletions.ts';
 import { createLogSource } from '../../../src/inspect/source/create-source.ts';
+import { locateRevisions } from '../../../src/inspect/systems/etcd/format.ts';
 import { type DeletionReader, readDeletions } from '../../../src/inspect/undelete/deletions.ts';
 import { readSelected } from '../../../src/inspect/undelete/select.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
