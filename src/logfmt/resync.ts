@@ -53,19 +53,17 @@ export class WorkBudget {
 
 /** Returns the offset just past the last nonzero byte of the file, or `startOffset` if only zeros follow it. */
 export function* findDataEnd(window: FileWindow, startOffset: number): ReadSteps<number> {
+  const zeros = new Uint8Array(window.chunkBytes);
   let end = window.fileBytes;
   while (end > startOffset) {
     const start = Math.max(startOffset, end - window.chunkBytes);
     yield* window.load(start, end - start, 0); // No read-ahead, because this reads backwards.
-    end = Math.min(end, window.fileBytes);
-    for (
-      let bufferOffset = Math.min(end - window.chunkOffset, window.bytes.length) - 1;
-      bufferOffset >= start - window.chunkOffset;
-      bufferOffset--
-    ) {
-      if (window.bytes[bufferOffset] !== 0) return window.chunkOffset + bufferOffset + 1;
-    }
-    end = start;
+    const bytes = window.bytes.subarray(start - window.chunkOffset, end - window.chunkOffset);
+    // etcd preallocates 64 MB of zeros, which a native comparison skips many times faster than a loop.
+    if (Buffer.compare(bytes, zeros.subarray(0, bytes.length)) !== 0)
+      return start + bytes.findLastIndex((byte) => byte !== 0) + 1;
+    // The read may have found that the file has shrunk.
+    end = Math.min(start, window.fileBytes);
   }
   return startOffset;
 }
