@@ -1,6 +1,6 @@
-import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
+import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

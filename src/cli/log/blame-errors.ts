@@ -1,9 +1,8 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
-import type { WalDirFlag } from './wal-dir-flag.ts';
 import { readStateAt } from '../../inspect/log/replay/read-state.ts';
-import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
+import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { readDeletions } from '../../inspect/undelete/deletions.ts';
 import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/undelete/object-key.ts';
@@ -11,6 +10,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { findEtcdDatabase, findLog } from './find-log.ts';
+import type { WalDirFlag } from './wal-dir-flag.ts';
 
 const SUGGESTED_KEYS_MAX = 5;
 

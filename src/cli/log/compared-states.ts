@@ -1,11 +1,11 @@
 // Resolves the arguments of `raft log diff --keys`: PATH, PATH@INDEX, PATH@TIME or PATH@rev:N.
 
-import { isDirectory } from './compared-logs.ts';
-import type { KeySource } from '../../inspect/model/history.ts';
 import { existsSync } from 'node:fs';
+import type { KeySource } from '../../inspect/model/history.ts';
 import { type FindLog, type Moment, type Note, openKeySources, openSide } from '../../inspect/report/key-comparison.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { parseTime } from '../flags/time-flag.ts';
+import { isDirectory } from './compared-logs.ts';
 import { getReadablePath } from './find-log.ts';
 
 export interface ComparedStates {

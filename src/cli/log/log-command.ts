@@ -1,15 +1,15 @@
-import { chooseLogFinder, type WalDirFlag } from './wal-dir-flag.ts';
-import type { DoubtBasis } from '../../inspect/model/history.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/source/locate.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { maxBigInt } from '../../lib/math.ts';
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
+import type { DoubtBasis } from '../../inspect/model/history.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import { BaseCommand } from '../base-command.ts';
 import { addBackups } from './backup-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
+import { chooseLogFinder, type WalDirFlag } from './wal-dir-flag.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {

@@ -1,4 +1,3 @@
-import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
@@ -11,6 +10,7 @@ import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';

@@ -1,5 +1,3 @@
-import { isDirectory } from '../../cli/log/compared-logs.ts';
-import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { existsSync, rmSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -9,7 +7,9 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { formatMibPerSecond, ProgressBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
+import { isDirectory } from '../../cli/log/compared-logs.ts';
 import { getReadablePath, resolveLogPath } from '../../cli/log/find-log.ts';
+import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { findRemains } from '../../inspect/salvage/find-remains.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';

@@ -1,5 +1,3 @@
-import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
@@ -17,6 +15,8 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
+import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import type { KeyState, KeyStateItem } from '../../inspect/replay/key-state.ts';
 import type { ReplayReadOptions } from '../../inspect/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/replay/machine-state.ts';

@@ -1,4 +1,3 @@
-import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
@@ -10,6 +9,7 @@ import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
+import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { measureStateFile } from '../../inspect/open/measure-state-file.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
 import { listGroupsBySize } from '../../inspect/report/tally.ts';

@@ -1,10 +1,9 @@
-import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { defineLogArgument, openPackedFile, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
+import { defineLogArgument, openPackedFile, type ResolvedLog } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
   formatSnapshotReport,
@@ -14,6 +13,7 @@ import {
   toLogSummaryJson,
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
+import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { StateFileCheck } from '../../inspect/source/log-source.ts';

@@ -1,7 +1,12 @@
 // The files of one etcd member, and what each can be trusted for. Every command takes its answers from here, so that
 // none presents as certain what another rejects. Nothing is read before it is asked for.
 
+import { assert } from '../../lib/assert.ts';
 import type { DoubtBasis } from '../model/history.ts';
+import { EtcdPast, type PastOptions } from '../source/foreign/etcd-past.ts';
+import { beginsWithEmptyState, readForeignBatches } from '../source/foreign/read.ts';
+import { createLogFiles } from '../source/foreign/server-files.ts';
+import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../source/locate.ts';
 import {
   ETCD_DATABASE_PATH,
   isDatabaseMismatched,
@@ -9,11 +14,6 @@ import {
   readLogMemberId,
   readMemberFiles,
 } from '../systems/etcd/member-files.ts';
-import { EtcdPast, type PastOptions } from '../source/foreign/etcd-past.ts';
-import { assert } from '../../lib/assert.ts';
-import { beginsWithEmptyState, readForeignBatches } from '../source/foreign/read.ts';
-import { createLogFiles } from '../source/foreign/server-files.ts';
-import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../source/locate.ts';
 import { describeDatabaseDamage, type EtcdDatabaseReport } from '../systems/etcd/replay/database.ts';
 import type { LogLocation } from '../systems/log-format.ts';
 import { DatabaseFile } from './database-file.ts';

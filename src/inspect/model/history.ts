@@ -1,9 +1,9 @@
 // What a system tells the replay and the tools if its database and backups hold history too, as etcd's do.
 // `Item` is an entry as it was read, with its file.
 
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { KeyState, KeyStateItem } from '../replay/key-state.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { ForeignEffect, SavedStateSource } from '../systems/foreign-replay.ts';
 
 export interface History<Item> {

@@ -1,8 +1,8 @@
 // Bisects an etcd whose values may not fit in memory, by holding only those that the condition reads.
 
-import { type LogLocation, resolveBesideLog } from '../source/locate.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CACHED_VALUE_BYTES_MAX } from '../../lib/limits.ts';
+import { type LogLocation, resolveBesideLog } from '../source/locate.ts';
 import { readFileSize } from '../source/progress.ts';
 import { type BisectOptions, type BisectResult, bisectLog } from './bisect.ts';
 import type { ReplaySource } from './log-replay.ts';

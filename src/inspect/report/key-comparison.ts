@@ -1,12 +1,11 @@
 // Decides at which moment two states are compared, and how each is read.
 
-import { readStateAt } from '../log/replay/read-state.ts';
-import type { KeySource, StoredRevisions } from '../model/history.ts';
-import { isRevisionLog, type LogLocation, openHistory } from '../source/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { minBigInt } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { readStateAt } from '../log/replay/read-state.ts';
+import type { KeySource, StoredRevisions } from '../model/history.ts';
 import type { KeyState } from '../replay/key-state.ts';
 import { throwIfDifferentPrograms } from '../source/cluster-id.ts';
 import { createLogSource } from '../source/create-source.ts';
@@ -16,6 +15,7 @@ import {
   readStateFileKeys,
   throwIfUnrecognizable,
 } from '../source/foreign/state-file.ts';
+import { isRevisionLog, type LogLocation, openHistory } from '../source/locate.ts';
 import { createReplaySource } from './key-sources.ts';
 
 /** Without `at` and `revision`, it means the newest state. */

@@ -1,8 +1,8 @@
 // Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
 
-import type { KeySource } from '../model/history.ts';
 import { areBytesEqual, toBytes } from '../../lib/bytes.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
+import type { KeySource } from '../model/history.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import { describeObjectDiff } from '../systems/etcd/kubernetes/describe-object.ts';
 import { toBinaryKey } from '../systems/etcd/request.ts';

@@ -1,9 +1,9 @@
-import type { KeySource } from '../model/history.ts';
-import { hashStoredKey, toComparedItem } from '../etcd/history/stored-keys.ts';
 import { encodeUtf8, toBytes } from '../../lib/bytes.ts';
 import { crc32 } from '../../logfmt/crc.ts';
+import { hashStoredKey, toComparedItem } from '../etcd/history/stored-keys.ts';
+import type { KeySource } from '../model/history.ts';
 import type { KeyState, KeyStateItem } from '../replay/key-state.ts';
-import { type EtcdItem } from '../systems/etcd/replay/effects.ts';
+import type { EtcdItem } from '../systems/etcd/replay/effects.ts';
 import { type BinaryKey, toBinaryKey } from '../systems/etcd/request.ts';
 import { qualifyKey } from '../systems/foreign-entry.ts';
 import { listMetadata } from './key-diff.ts';

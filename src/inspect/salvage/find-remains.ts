@@ -1,11 +1,11 @@
 // Finds the files of etcd in what the user names. It does not go by their first bytes, which may be lost.
 
-import { locateLogOnOtherDisk } from '../source/foreign/detect-log.ts';
 import { realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { locateLogOnOtherDisk } from '../source/foreign/detect-log.ts';
 import { listDirectory, runFileParser } from '../source/foreign/server-files.ts';
 import { detectStateFormat } from '../source/foreign/state-file.ts';
 import type { LogLocation } from '../source/locate.ts';

@@ -1,10 +1,10 @@
-import type { History } from '../model/history.ts';
-import type { LogLocation, SegmentFile, SegmentItem } from '../systems/log-format.ts';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { History } from '../model/history.ts';
+import type { LogLocation, SegmentFile, SegmentItem } from '../systems/log-format.ts';
 import { createUnreadableLogError } from './read-error.ts';
 import { listSnapshotFiles } from './snapshot-file.ts';
 

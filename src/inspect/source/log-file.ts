@@ -1,10 +1,10 @@
-import type { LogItem, SegmentItem } from '../systems/log-format.ts';
 import { type FileHandle, open } from 'node:fs/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { toRaftError } from '../../lib/errors.ts';
 import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import { decodeFrameHeader, decodeFrameUnchecked, FRAME_HEADER_BYTES, type FrameHeader } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
+import type { LogItem, SegmentItem } from '../systems/log-format.ts';
 import type { SegmentFile } from './locate.ts';
 import { createUnreadableLogError } from './read-error.ts';
 

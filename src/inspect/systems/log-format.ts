@@ -1,7 +1,15 @@
 // The interfaces through which the inspector reads and diagnoses foreign logs, which are the Raft logs of etcd,
 // Consul, Nomad and Vault. A "state" is a database or backup that holds the result of applying a log.
 
+import type { Problem } from '../../logfmt/damage.ts';
+import type { Position } from '../../logfmt/frame.ts';
+import type { ReadSteps } from '../../logfmt/window.ts';
 import type { History } from '../model/history.ts';
+import type { KeyUsage } from '../model/key-usage.ts';
+import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
+import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recovery.ts';
+import type { PrefixOptions } from '../report/tally.ts';
+import type { EntryContent, ForeignMember, ForeignPayload, LogEntry, WritesExtractor } from './foreign-entry.ts';
 import type {
   ForeignClock,
   ForeignReplay,
@@ -11,14 +19,6 @@ import type {
   SavedStateSource,
   TimeHint,
 } from './foreign-replay.ts';
-import type { Problem } from '../../logfmt/damage.ts';
-import type { Position } from '../../logfmt/frame.ts';
-import type { ReadSteps } from '../../logfmt/window.ts';
-import type { KeyUsage } from '../model/key-usage.ts';
-import type { LogMetadata, StateMetadata } from '../model/metadata.ts';
-import type { PlanRecovery, RecoveryDiagnosis, Survivor } from '../model/recovery.ts';
-import type { PrefixOptions } from '../report/tally.ts';
-import type { EntryContent, ForeignMember, ForeignPayload, LogEntry, WritesExtractor } from './foreign-entry.ts';
 
 export interface SegmentFile {
   readonly path: string;

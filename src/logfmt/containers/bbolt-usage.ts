@@ -1,8 +1,8 @@
-import { type BoltItem, type PageLayout, readBoltMeta } from './bbolt-pages.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { readAhead } from '../read-ahead.ts';
 import type { ReadSteps } from '../window.ts';
 import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
+import { type BoltItem, type PageLayout, readBoltMeta } from './bbolt-pages.ts';
 
 export interface PageUsage {
   readonly usedBytes: number;

@@ -1,6 +1,5 @@
 // A database whose last leaf is from another moment than its root has no gap. Only the log shows that damage.
 
-import { RaftRequest } from '../format/messages.ts';
 import { areBytesEqual } from '../../../lib/bytes.ts';
 import { readForeignBatches } from '../../source/foreign/read.ts';
 import type { EtcdDatabaseReport } from '../../systems/etcd/replay/database.ts';
@@ -8,6 +7,7 @@ import { changesAlarms, changesUsers, decodeEtcdRequest, isKeyInRange, listSteps
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { LogLocation } from '../../systems/log-format.ts';
 import type { DatabaseFile } from '../database-file.ts';
+import { RaftRequest } from '../format/messages.ts';
 
 /** How many entries before the database's index are compared with it. */
 const ENTRIES_MAX = 256;

@@ -1,14 +1,14 @@
 // The loop that applies the entries of a foreign log. Its caller decides what happens at the start and at each gap.
 
-import type { ForeignEffect, ForeignReplay } from '../../systems/foreign-replay.ts';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
+import { assert } from '../../../lib/assert.ts';
+import { TimeSlice } from '../../browse/time-slice.ts';
+import type { AppliedBatches, AppliedEntry } from '../../model/history.ts';
 import type { KeyStateItem } from '../../replay/key-state.ts';
+import { throwIfHeapIsFull } from '../../source/foreign/bounded-memory.ts';
 import { readForeignBatches } from '../../source/foreign/read.ts';
 import type { LogProgress } from '../../source/progress.ts';
-import type { AppliedBatches, AppliedEntry } from '../../model/history.ts';
-import { assert } from '../../../lib/assert.ts';
-import { throwIfHeapIsFull } from '../../source/foreign/bounded-memory.ts';
-import { TimeSlice } from '../../browse/time-slice.ts';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
+import type { ForeignEffect, ForeignReplay } from '../../systems/foreign-replay.ts';
 import type { LogLocation, SegmentFile, SegmentItem } from '../../systems/log-format.ts';
 
 export interface ReplayBase {

@@ -1,9 +1,9 @@
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
-import type { KeyState } from '../../replay/key-state.ts';
-import { isRevisionLog, openHistory } from '../../source/locate.ts';
 import { ASK_FOR_ONE_KEY, UnknownStateError } from '../../model/history.ts';
+import type { KeyState } from '../../replay/key-state.ts';
 import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
 import { createLogSource } from '../../source/create-source.ts';
+import { isRevisionLog, openHistory } from '../../source/locate.ts';
 import type { LogLocation } from '../../systems/log-format.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {

@@ -1,12 +1,12 @@
-import { createLogFiles } from './server-files.ts';
-import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
 import { applyEntries, type ReplayBase, type ResumePoint } from '../../log/replay/apply-entries.ts';
 import type { AppliedBatches } from '../../model/history.ts';
 import type { ChangeHistoryRequest, LogReplay, ReplayGaps } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedStateSource } from '../../systems/foreign-replay.ts';
-import { type LogLocation } from '../locate.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
+import type { LogLocation } from '../locate.ts';
 import { collectItems } from './bounded-memory.ts';
 import { ForeignRecorder } from './key-history.ts';
+import { createLogFiles } from './server-files.ts';
 
 type Gaps = { -readonly [Field in keyof ReplayGaps]: ReplayGaps[Field] } & { readonly indexesAfterGaps: bigint[] };
 

@@ -1,17 +1,17 @@
-import { assert } from '../../../lib/assert.ts';
-import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
-import { createUnreadableLogError } from '../read-error.ts';
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { assert } from '../../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { maxBigInt } from '../../../lib/math.ts';
 import { BOLT_HEAD_BYTES } from '../../../logfmt/containers/bbolt-pages.ts';
+import { ETCD_LOG_FORMAT } from '../../systems/etcd/format.ts';
 import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../../systems/formats.ts';
 import type { ForeignFormat, LogFileLayout, MissingLogCase } from '../../systems/log-format.ts';
 import { type LogLocation, locateLog, type SegmentFile } from '../locate.ts';
 import { readBytes } from '../log-file.ts';
 import { readFileSize } from '../progress.ts';
+import { createUnreadableLogError } from '../read-error.ts';
 import { createServerFiles, listDirectory } from './server-files.ts';
 
 /** Locates a foreign log (etcd, Consul, Nomad, Vault) at `path`, or else a native one with `locateLog`. */

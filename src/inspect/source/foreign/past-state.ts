@@ -1,11 +1,11 @@
 // Finds the state of etcd at a revision, and single keys at moments whose whole state is not known.
 
-import { type HistoryMoment, type KeysRequest, UnknownStateError } from '../../model/history.ts';
-import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
-import { EtcdMember } from '../../etcd/member.ts';
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
+import type { EtcdMember } from '../../etcd/member.ts';
+import { type HistoryMoment, type KeysRequest, UnknownStateError } from '../../model/history.ts';
 import type { KeyState, KeyStateItem } from '../../replay/key-state.ts';
 import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
 import { createLogSource } from '../create-source.ts';
 import { isRevisionLog, type LogLocation } from '../locate.ts';
 import { type PastFile, readPastKeys } from './etcd-past.ts';

@@ -1,11 +1,11 @@
 // Weaves the revisions that only etcd's database or a backup has into the replay of its log.
 
-import type { AppliedBatches, AppliedEntry, ChangePlanRequest } from '../../model/history.ts';
-import { toRevisionLog } from '../../systems/etcd/history/revision-log.ts';
-import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { createUnreadableFileError } from '../../etcd/database-file.ts';
+import type { AppliedBatches, AppliedEntry, ChangePlanRequest } from '../../model/history.ts';
+import { toRevisionLog } from '../../systems/etcd/history/revision-log.ts';
 import type { TimeHint } from '../../systems/foreign-replay.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
 import { collectItems, throwIfHeapIsFull } from './bounded-memory.ts';
 import { type PlacedFile, readPastKeys } from './etcd-past.ts';
 import { readForeignBatches } from './read.ts';

@@ -1,15 +1,15 @@
-import { createLogFiles } from './server-files.ts';
-import { formatLogArguments, getIndexName, type LogLocation, openHistory } from '../locate.ts';
 import { assert } from '../../../lib/assert.ts';
-import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
-import type { AppliedBatches, StatePlan } from '../../model/history.ts';
-import { applyEntries, type ReplayBase, type ResumePoint } from '../../log/replay/apply-entries.ts';
 import { RaftError } from '../../../lib/errors.ts';
+import { applyEntries, type ReplayBase, type ResumePoint } from '../../log/replay/apply-entries.ts';
+import type { AppliedBatches, StatePlan } from '../../model/history.ts';
 import type { LogReplay, StateRequest } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../systems/foreign-replay.ts';
+import type { ForeignFormat, SegmentItem } from '../../systems/log-format.ts';
+import { formatLogArguments, getIndexName, type LogLocation, openHistory } from '../locate.ts';
 import { createEntryRereader } from './bounded-memory.ts';
 import { ForeignRecorder } from './key-history.ts';
 import { type LastEntryEstimate, readLogTimes } from './log-times.ts';
+import { createLogFiles } from './server-files.ts';
 
 /**
  * Starts a replay that rebuilds the keys of etcd, Consul, Nomad or Vault as of the requested entry or time. It starts

@@ -1,5 +1,5 @@
-import { EtcdMember, openMember } from '../../etcd/member.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { type EtcdMember, openMember } from '../../etcd/member.ts';
 import { listUpgradeWarnings } from '../../etcd/startup/upgrade-warnings.ts';
 import type { RecordedProgress, RecoveryDiagnosis, RestorableState } from '../../model/recovery.ts';
 import { type CheckedLog, findUnusedName, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';

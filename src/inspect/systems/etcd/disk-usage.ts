@@ -1,11 +1,11 @@
-import { describeDatabaseDamage, scanEtcdDatabase } from './replay/database.ts';
-import type { KeyRecord } from './history/records.ts';
 import { sum } from '../../../lib/math.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { PrefixOptions } from '../../report/tally.ts';
 import type { DatabaseDiskUsage } from '../log-format.ts';
 import { suggestCompaction } from './advice/context.ts';
+import type { KeyRecord } from './history/records.ts';
 import { KeyUsageCounter } from './key-usage.ts';
+import { describeDatabaseDamage, scanEtcdDatabase } from './replay/database.ts';
 
 /** Breaks down the space that an etcd database or backup uses; undefined if both bbolt meta pages are damaged. */
 export function* readEtcdDiskUsage(

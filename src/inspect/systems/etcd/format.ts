@@ -1,13 +1,13 @@
 // Tells the log inspector how to read etcd's write-ahead log and its database.
 
 import { openEtcdHistory } from '../../etcd/history/open-history.ts';
-import { toRevisionLog } from './history/revision-log.ts';
-import type { ForeignFormat, LogLocation, StateFormat } from '../log-format.ts';
 import { planEtcdRecovery } from '../../etcd/startup/plan-recovery.ts';
+import type { ForeignFormat, LogLocation, StateFormat } from '../log-format.ts';
 import { suggestFileRestore, suggestOtherBackup } from './advice/procedures.ts';
 import { diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
+import { toRevisionLog } from './history/revision-log.ts';
 import { findInstallationOfFiles, formatTlsFlags } from './installation.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { ETCD_DATABASE_PATH } from './member-files.ts';

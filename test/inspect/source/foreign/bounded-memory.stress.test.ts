@@ -1,9 +1,8 @@
-import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
-import { readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { cpSync, mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { bisectLog, compileBisectCondition } from '../../../../src/inspect/replay/bisect.ts';
 import { bisectLargeLog } from '../../../../src/inspect/replay/bisect-large.ts';
 import type { KeyState } from '../../../../src/inspect/replay/key-state.ts';
@@ -13,6 +12,7 @@ import { throwIfHeapIsFull } from '../../../../src/inspect/source/foreign/bounde
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
 import { ValueCache } from '../../../../src/inspect/systems/etcd/replay/value-cache.ts';
 import { CACHED_VALUE_BYTES_MAX } from '../../../../src/lib/limits.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';

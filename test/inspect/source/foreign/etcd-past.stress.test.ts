@@ -1,15 +1,15 @@
-import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
-import { readKeyAt, readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { readKeyAt, readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../../../src/inspect/replay/key-state.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 

@@ -1,6 +1,6 @@
-import { readStateAt, type StateQuery } from '../../../../src/inspect/log/replay/read-state.ts';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { readStateAt, type StateQuery } from '../../../../src/inspect/log/replay/read-state.ts';
 import { readKeyHistory } from '../../../../src/inspect/replay/blame.ts';
 import { valueToText } from '../../../../src/inspect/replay/key-state.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';

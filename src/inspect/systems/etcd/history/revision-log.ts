@@ -2,7 +2,6 @@
 // revision after the last compaction becomes the request that makes its changes. Its index is the revision.
 
 import { basename } from 'node:path';
-import type { ForeignFormat, ForeignLogVisitor, ForeignReader, LogLocation } from '../../log-format.ts';
 import { concatBytes } from '../../../../lib/bytes.ts';
 import { readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
@@ -18,6 +17,7 @@ import {
   TxnRequest,
 } from '../../../etcd/format/messages.ts';
 import { ForeignDetails, type LogEntry } from '../../foreign-entry.ts';
+import type { ForeignFormat, ForeignLogVisitor, ForeignReader, LogLocation } from '../../log-format.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from '../describe-entry.ts';
 import { isTombstone, REVISION_KEY_BYTES } from '../replay/revisions.ts';
 import { toKeyBytes } from '../request.ts';
