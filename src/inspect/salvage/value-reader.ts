@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import { createChangedFileError } from '../source/foreign/bounded-memory.ts';
 import { createUnreadableLogError } from '../source/read-error.ts';
@@ -6,9 +7,13 @@ import { ETCD_LOG_FORMAT } from '../systems/etcd/format.ts';
 import { decodeEtcdRequest, listSteps, type Put } from '../systems/etcd/request.ts';
 import type { RecordCopy, SourceFile } from '../systems/etcd/salvage/evidence.ts';
 
+const READ_AHEAD_BYTES = 32 * 1024;
+
 /** Reads the values of records from their files. It blocks, because a million awaited reads would take a minute. */
 export class ValueReader {
   readonly #descriptors = new Map<string, number>();
+  /** The last bytes that were read. The values of a leaf are needed one after another. */
+  #chunk = { path: '', offset: 0, bytes: EMPTY_BYTES };
   /** The last entry that was read. A transaction has the values of several records in a row. */
   #entry: { readonly file: SourceFile; readonly offset: number; readonly puts: readonly Put[] } | undefined;
 
@@ -27,11 +32,16 @@ export class ValueReader {
   }
 
   #read({ file: { path }, offset, bytes }: RecordCopy): Uint8Array {
+    const start = offset - this.#chunk.offset;
+    if (path === this.#chunk.path && start >= 0 && start + bytes <= this.#chunk.bytes.length)
+      return this.#chunk.bytes.subarray(start, start + bytes);
     try {
       const descriptor = this.#descriptors.get(path) ?? openSync(path, 'r');
       this.#descriptors.set(path, descriptor);
-      const buffer = Buffer.allocUnsafe(bytes);
-      return new Uint8Array(buffer.buffer, buffer.byteOffset, readSync(descriptor, buffer, 0, bytes, offset));
+      const buffer = Buffer.allocUnsafe(Math.max(bytes, READ_AHEAD_BYTES));
+      const length = readSync(descriptor, buffer, 0, buffer.length, offset);
+      this.#chunk = { path, offset, bytes: new Uint8Array(buffer.buffer, buffer.byteOffset, length) };
+      return this.#chunk.bytes.subarray(0, bytes);
     } catch (error) {
       throw createUnreadableLogError(path, error);
     }

@@ -172,12 +172,16 @@ class Judge {
   /** `record` is the last known change of its key, and `group` has all of its copies. */
   judgeRecord(record: RecordCopy, group: readonly RecordCopy[]): KeyVerdict {
     // etcd changes a key only once in a revision.
-    const findEnd = (name: 'uniqueThrough' | 'liveThrough') =>
-      toPosition(Math.max(getRevision(record.position), ...group.map(({ stretch }) => stretch?.[name] ?? 0)) + 1);
-    const exposedFrom = findEnd('uniqueThrough');
+    let uniqueThrough = getRevision(record.position);
+    let liveThrough = uniqueThrough;
+    for (const { stretch } of group) {
+      uniqueThrough = Math.max(uniqueThrough, stretch?.uniqueThrough ?? 0);
+      liveThrough = Math.max(liveThrough, stretch?.liveThrough ?? 0);
+    }
+    const exposedFrom = toPosition(uniqueThrough + 1);
     const gone = { record, exists: false, doubts: NO_DOUBTS, exposedFrom };
     if (record.isDelete) return gone;
-    const liveEnd = findEnd('liveThrough');
+    const liveEnd = toPosition(liveThrough + 1);
     const mayBeReplaced = hasGap(this.holes, liveEnd, this.#compactionEnd);
     const mayBeDeleted = hasGap(this.#blindSpans, liveEnd, this.#compactionEnd);
     const wasCompacted = this.#countStretchesAt(record.position) > group.length;
@@ -185,11 +189,10 @@ class Judge {
     const twins = group.filter((copy) => isSound(copy) && isSameChange(copy, record));
     const soundCount = group.filter(isSound).length;
     const isDisputed = 2 * twins.length <= soundCount || twins.every(({ file }) => file.hasWrongHash);
-    const doubts = [
-      ...(mayBeDeleted || wasCompacted ? ['deleted' as const] : []),
-      ...(mayBeReplaced ? ['outdated' as const] : []),
-      ...(record.quality === 'suspect' || (record.quality === 'plain' && isDisputed) ? ['unconfirmed' as const] : []),
-    ];
+    const doubts: Doubt[] = [];
+    if (mayBeDeleted || wasCompacted) doubts.push('deleted');
+    if (mayBeReplaced) doubts.push('outdated');
+    if (record.quality === 'suspect' || (record.quality === 'plain' && isDisputed)) doubts.push('unconfirmed');
     const isInSeveralFiles = twins.some(({ file }) => file.path !== record.file.path);
     const [hasWrongCopy, sharedDoubts] = [twins.length < soundCount, doubts.length === 0 ? NO_DOUBTS : doubts];
     return { record, exists: true, doubts: sharedDoubts, exposedFrom, isInSeveralFiles, hasWrongCopy };
