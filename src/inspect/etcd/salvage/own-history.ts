@@ -42,8 +42,13 @@ export function keepOwnHistory(
   meta: BoltMeta | undefined,
   witnesses: Witnesses,
 ): OwnHistory {
-  const { log, isBackup } = witnesses;
+  const { isBackup } = witnesses;
   const committed = allRoots.find(({ pageId }) => pageId === meta?.rootPageId);
+  // A log that has lost whole records looks intact, but ends before the database.
+  const log =
+    witnesses.log && (committed?.index ?? 0n) > witnesses.log.run.last
+      ? { ...witnesses.log, hasEnd: false }
+      : witnesses.log;
   const bumps = pages.leaves.flatMap(({ bump }) => bump ?? []);
   const fork = findFork(pages);
   if (!isBackup && !log?.isRestored && bumps.length === 0 && fork === undefined) {
@@ -55,7 +60,7 @@ export function keepOwnHistory(
   const followsBump = (root: Root) => bumps.some(({ end }) => getRevision(end) <= root.scheduledCompaction);
   const current = committed ?? allRoots.find(fitsLog) ?? (fork === undefined ? allRoots.find(followsBump) : undefined);
   const tree = current && pages.walk(current);
-  const isForeign = createForeignTest(pages, tree, bumps, witnesses);
+  const isForeign = createForeignTest(pages, tree, bumps, { ...witnesses, log });
   pages.remove((page) => !tree?.pages.has(page) && isForeign(page));
   const lastIndex = current?.index ?? (log?.hasEnd ? log.run.last : undefined);
   const roots = allRoots
@@ -73,7 +78,9 @@ function createForeignTest(
 ): (page: KeyPage) => boolean {
   const run = log?.run;
   if (tree?.isIntact && (isBackup || isSound)) return () => true;
-  const anchors = run ? pairCopies(run, mergeCopies(pages.leaves)) : [];
+  const pairs = run ? pairCopies(run, mergeCopies(pages.leaves)) : [];
+  // A single pair may be a coincidence.
+  const anchors = pairs.length > 1 ? pairs : [];
   const treeEnd = tree?.isIntact ? (tree.copies.at(-1)?.position ?? 0n) : undefined;
   // The log has made every record from `first` to `last`.
   const first = Math.min(anchors[0]?.revision ?? Infinity, treeEnd === undefined ? Infinity : getRevision(treeEnd) + 1);
