@@ -5,10 +5,10 @@ import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { Remains } from '../etcd/salvage/read-remains.ts';
 import { locateLogOnOtherDisk } from '../source/foreign/detect-log.ts';
 import { listDirectory, runFileParser } from '../source/foreign/server-files.ts';
 import { detectStateFormat } from '../source/foreign/state-file.ts';
-import type { LogLocation } from '../source/locate.ts';
 import { locateAnyLog } from '../source/locate-any.ts';
 import { hasEtcdRecords } from '../systems/etcd/detect-records.ts';
 import type { SourceFile } from '../systems/etcd/salvage/evidence.ts';
@@ -17,13 +17,6 @@ const SNAP_DIRECTORIES = ['member/snap', 'snap', '.'];
 
 /** Matches the database, one that the leader has sent, and the copy that a defragmentation was writing. */
 const DATABASE_NAME_PATTERN = /^(db|[0-9a-f]{16}\.snap\.db|db\.tmp\.\d+)$/;
-
-/** What is left of one member, or a single file. */
-export interface Remains {
-  /** The member's own database comes first. */
-  readonly databases: readonly SourceFile[];
-  readonly log: LogLocation | undefined;
-}
 
 /** `name` is what messages call `path`. Errors: `no-such-file`, `damaged`, `unsupported`, `not-permitted`. */
 export async function findRemains(path: string, name: string, walDirectory?: string): Promise<Remains> {

@@ -5,7 +5,7 @@ import { maxBigInt } from '../../lib/math.ts';
 import type { Anchor } from '../etcd/history/log-run.ts';
 import { hasPut, lacksPut, pairCopies } from '../etcd/salvage/logged-copies.ts';
 import { DIFFERENCES_IN_A_ROW_MAX } from '../etcd/salvage/own-history.ts';
-import { listMembers, type MemberRemains, readRemains } from '../etcd/salvage/read-remains.ts';
+import { listMembers, type MemberRemains, type Remains, readRemains } from '../etcd/salvage/read-remains.ts';
 import type { OnProgress } from '../source/progress.ts';
 import {
   addDoubt,
@@ -27,7 +27,6 @@ import {
 } from '../systems/etcd/salvage/settings.ts';
 import { UnplacedWrites } from '../systems/etcd/salvage/unplaced-writes.ts';
 import type { ForeignMember } from '../systems/foreign-entry.ts';
-import type { Remains } from './find-remains.ts';
 import { type LogPart, type SurveyedLog, visitPart } from './read-logs.ts';
 import type { ValueReader } from './value-reader.ts';
 

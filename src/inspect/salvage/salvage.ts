@@ -8,6 +8,7 @@ import { compareBigInts } from '../../lib/math.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { type BoltPair, encodeBoltFile } from '../../logfmt/containers/bbolt-writer.ts';
 import { readSha256 } from '../../logfmt/sha256.ts';
+import type { Remains } from '../etcd/salvage/read-remains.ts';
 import { runFileParser } from '../source/foreign/server-files.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { isDamagedObject } from '../systems/etcd/kubernetes/check-object.ts';
@@ -16,7 +17,6 @@ import { encodeRecord, layOutBuckets, REPLACED_LEASE_TTL_SECONDS } from '../syst
 import type { Doubt, KeyVerdict } from '../systems/etcd/salvage/evidence.ts';
 import { getRevision, hasGap } from '../systems/etcd/salvage/positions.ts';
 import { formatObjectName, parseObjectKey } from '../undelete/object-key.ts';
-import type { Remains } from './find-remains.ts';
 import { type Findings, gatherFindings } from './gather.ts';
 import { ValueReader } from './value-reader.ts';
 

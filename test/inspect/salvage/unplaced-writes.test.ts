@@ -1,10 +1,10 @@
-import { crc32 } from '../../../src/logfmt/crc.ts';
-import { Header, RaftRequest, RequestOp, TxnCompare, TxnRequest } from '../../../src/inspect/etcd/format/messages.ts';
 import { expect, it } from 'vitest';
+import { Header, RaftRequest, RequestOp, TxnCompare, TxnRequest } from '../../../src/inspect/etcd/format/messages.ts';
 import type { BinaryKey } from '../../../src/inspect/systems/etcd/request.ts';
 import type { KeyVerdict } from '../../../src/inspect/systems/etcd/salvage/evidence.ts';
 import { UnplacedWrites } from '../../../src/inspect/systems/etcd/salvage/unplaced-writes.ts';
 import type { LogEntry } from '../../../src/inspect/systems/foreign-entry.ts';
+import { crc32 } from '../../../src/logfmt/crc.ts';
 import { encodeProtoField, encodeProtoMessage } from '../../../src/logfmt/replace-fields.ts';
 
 const FILE = { path: 'wal', name: 'wal', isLog: true };

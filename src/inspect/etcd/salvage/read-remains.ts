@@ -1,8 +1,8 @@
 // Reads what is left of each member. `openMember` decides which files are sound, and the scanner searches the others.
 
-import type { Remains } from '../../salvage/find-remains.ts';
 import { keepCommitted, readLog, type SurveyedLog, type WrittenLog } from '../../salvage/read-logs.ts';
 import { createChangedFileError, throwIfHeapIsFull } from '../../source/foreign/bounded-memory.ts';
+import type { LogLocation } from '../../source/locate.ts';
 import { LogFile } from '../../source/log-file.ts';
 import type { OnProgress } from '../../source/progress.ts';
 import { locateRevisions } from '../../systems/etcd/format.ts';
@@ -15,6 +15,13 @@ import { decodeMetadata } from '../format/metadata.ts';
 import { type DatabaseVerdict, openMember } from '../member.ts';
 import type { Witnesses } from './own-history.ts';
 import { readBackup } from './read-backup.ts';
+
+/** What is left of one member, or a single file. */
+export interface Remains {
+  /** The member's own database comes first. */
+  readonly databases: readonly SourceFile[];
+  readonly log: LogLocation | undefined;
+}
 
 export interface MemberRemains {
   /** The member's own database comes first. */
