@@ -63,6 +63,8 @@ function applyAcrossGaps(options: ChangeReplay, starts: readonly SavedStateSourc
       const base = await findBase(point);
       if (isFirstEntry) [gaps.startIndex, gaps.isInitialStateUnknown] = [point.index - 1n, !base.isExact];
       else if (point.current === undefined) gaps.indexesAfterGaps.push(point.index);
+      if (point.index === 1n && !base.isExact)
+        gaps.note ??= 'The log begins with a restore from a backup. Earlier changes are missing.';
       isFirstEntry = false;
       return base;
     },

@@ -87,3 +87,8 @@ describe('a restored member', () => {
     await expect(reading).rejects.toMatchObject({ message: expect.stringContaining('before and after a restore') });
   });
 });
+
+it('says that a restored log without its database lacks earlier changes', async () => {
+  const { note } = await readKeyHistory(createLogSource(await locateAnyLog(fixturePath('etcd/restored'))), 'a');
+  expect(note).toContain('Earlier changes are missing');
+});
