@@ -3,7 +3,6 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
 import { openMember } from '../../../../src/inspect/etcd/member.ts';
 import { listUpgradeWarnings } from '../../../../src/inspect/etcd/startup/upgrade-warnings.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
